@@ -133,6 +133,7 @@ fn print_verdict(verdict: &Verdict) {
             "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} in the run's best 4 s"
         );
     }
+    verdict.footprints.iter().for_each(|growth| println!("taken   {growth}"));
     println!("judged  {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
     println!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::failures_2024::{Failure2024, failures_2024};
 use crate::checks::fault_times::{FaultTimes, fault_times};
+use crate::checks::growth::{Growth, growths};
 use crate::checks::overload::{Goodput, goodput};
 use crate::checks::timeline::{self, Acknowledged, MS};
 use crate::checks::{Evidence, Finding, OfLots, Replay, coverage};
@@ -127,6 +128,9 @@ pub struct Verdict {
     /// Of a run with a surge.
     #[serde(default)]
     pub goodput: Option<Goodput>,
+    /// Of a soak: what each node took of the machine.
+    #[serde(default)]
+    pub footprints: Vec<Growth>,
     pub calls: Calls,
     /// Of acknowledged writes, from the time at which they were to be sent.
     pub latency_ms: Option<Latency>,
@@ -237,6 +241,7 @@ impl Verdict {
             invariants,
             failures_2024,
             goodput: goodput(evidence),
+            footprints: growths(evidence),
             calls: calls(evidence),
             latency_ms: latency(writes),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),

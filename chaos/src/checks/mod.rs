@@ -15,6 +15,7 @@ pub mod effects;
 pub mod failures_2024;
 pub mod fault_times;
 pub mod finding;
+pub mod growth;
 pub mod idempotence;
 pub mod issued_or_refunded;
 pub mod lasting;
@@ -77,6 +78,7 @@ pub fn check_all(
         overload::overload_is_shed_in_order(evidence),
         witness::reads_fit(evidence, replay),
     ];
+    of_run.extend(growth::nothing_grows(evidence));
     of_run.extend(sweep::in_real_time(evidence));
     // What contradicts a call directly is shown before what it entails.
     let mut merged = std::mem::take(&mut of_lots.findings);

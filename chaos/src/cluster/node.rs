@@ -19,13 +19,13 @@ use super::local::{self, Local};
 use super::{AdminClient, DrillClient, admin_client, ask_status, drill_client};
 use crate::client::{NodeAddress, channel};
 use crate::disk::Disk;
-use crate::history::Recorder;
+use crate::history::{Footprint, Recorder};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, TriggerSnapshotRequest};
 use crate::proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use crate::proto::v1::VerifySerialRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::resources::{Group, descriptors};
+use crate::resources::{Group, descriptors, footprint};
 use crate::scenario::CrashPoint;
 
 /// The environment's name for a crash point of the system.
@@ -233,6 +233,12 @@ impl Node {
     #[must_use]
     pub fn disk(&self) -> Option<&Disk> {
         self.local().ok()?.own.disk.as_ref()
+    }
+
+    /// `None`: it does not run, or is no process of the tool's own.
+    pub async fn footprint(&self) -> Option<Footprint> {
+        let (data, pid) = (self.data().ok()?.to_owned(), self.life.pid()?);
+        tokio::task::spawn_blocking(move || footprint::of(pid, &data)).await.ok()?
     }
 
     /// Of its processes, if the scenario's faults need one.

@@ -20,7 +20,7 @@ use crate::proto::admin::ScanLedgerRequest;
 pub use events::EventTail;
 pub use log::LogTail;
 pub use metric::payments_shed;
-pub use watch::{note_status, sample_status, watch_node};
+pub use watch::{note_status, sample_status, watch_footprints, watch_node};
 
 /// Also when nobody is left who could say it.
 async fn stopped(stop: &mut tokio::sync::watch::Receiver<bool>) {

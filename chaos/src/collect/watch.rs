@@ -1,4 +1,4 @@
-//! What each node says of itself while the run lasts: its status and its digests.
+//! What each node says of itself while the run lasts: its status and its digests. And what it takes of the machine.
 
 use std::sync::Arc;
 
@@ -29,6 +29,29 @@ pub async fn watch_node(
             () = stopped(&mut stop) => return Ok(()),
             _ = statuses.tick() => sample_status(node, &recorder).await?,
             _ = digests.tick() => next_digest = sample_digests(node, &recorder, next_digest).await?,
+        }
+    }
+}
+
+/// Samples what all nodes take of the machine until `stop`.
+///
+/// # Errors
+/// The history can no longer be written.
+pub async fn watch_footprints(
+    cluster: Arc<Cluster>,
+    recorder: Recorder,
+    mut stop: watch::Receiver<bool>,
+) -> Result<(), HistoryClosed> {
+    let mut ticks = interval(limits::FOOTPRINT_INTERVAL);
+    loop {
+        tokio::select! {
+            () = stopped(&mut stop) => return Ok(()),
+            _ = ticks.tick() => {}
+        }
+        for node in cluster.nodes() {
+            if let Some(taken) = node.footprint().await {
+                recorder.record(Record::Footprint { at_ns: recorder.now_ns(), node: node.id(), taken })?;
+            }
         }
     }
 }

@@ -18,7 +18,9 @@ use std::collections::BTreeMap;
 use std::io;
 
 use crate::hash::{Map, Set};
-use crate::history::{FaultEvent, MachineSync, Phase, ProcessEvent, RunFacts, RunFolder, SeriesCode, StatusSample, Text};
+use crate::history::{
+    FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+};
 use crate::model::Log;
 
 pub use ahead::ahead;
@@ -54,6 +56,8 @@ pub struct Evidence {
     pub phases: Vec<(u64, Phase)>,
     /// None in runs of older tools.
     pub machine_syncs: Vec<MachineSync>,
+    /// By node, each with its time. None of nodes that the tool did not start.
+    pub footprints: BTreeMap<u16, Vec<(u64, Footprint)>>,
     /// First number and capacity of each series that a call opened.
     pub series: Map<SeriesCode, (u64, u64)>,
     /// By log index that some answer showed to be committed, the time of the first that did.

@@ -122,6 +122,19 @@ impl StatusSample {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct MemberId(pub u64);
 
+/// What a node has taken of the machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Footprint {
+    /// Of the process that has the memory and the descriptors.
+    pub pid: u32,
+    pub resident_bytes: u64,
+    pub descriptors: u64,
+    /// On the disk.
+    pub log_bytes: u64,
+    /// All else of its data directory: the ledger and its snapshots.
+    pub ledger_bytes: u64,
+}
+
 /// A phase lasts until the next mark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {

@@ -1,6 +1,6 @@
 //! The bytes of a record. A call and its answer together take 64 to 128 bytes. A record must be used up.
 
-use super::cluster::{FaultEvent, FaultStage, MemberId, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
+use super::cluster::{FaultEvent, FaultStage, Footprint, MemberId, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::record::{
@@ -95,6 +95,7 @@ coded_struct! {
     PaymentList { states, gateway, recorded, page_size, page_token, after, as_of }
     Period { from_ms, until_ms }
     MachineSync { at_ns, took_ns }
+    Footprint { pid, resident_bytes, descriptors, log_bytes, ledger_bytes }
     FaultEvent { at_ns, fault, stage, kind, node, role, term }
     ProcessEvent { at_ns, node, step }
     ProviderEvent { at_ns, payment, order, amount_idr, step }
@@ -113,6 +114,7 @@ coded_enum! {
     Record {
         1 Invoke(invoke), 2 Return(answer), 3 LateReturn(answer), 4 Fault(event), 5 Process(event), 6 Provider(event), 7 Status(sample),
         8 Digest { at_ns, node, log_index, digest }, 9 Phase { at_ns, phase }, 10 MachineSync(sync),
+        11 Footprint { at_ns, node, taken },
     }
     Purpose { 1 Traffic, 2 Retry, 3 Duplicate, 4 Conflict, 5 Ask, 6 FreshWrite, 7 Forged }
     Consistency { 1 Linearizable, 2 Stale }
@@ -216,6 +218,8 @@ mod tests {
         records.push(Record::Status(Box::new(status)));
         records.push(Record::Process(ProcessEvent { at_ns: u64::MAX, node: 3, step: exited }));
         records.push(Record::MachineSync(MachineSync { at_ns: 7, took_ns: 250_000 }));
+        let taken = Footprint { pid: 1, resident_bytes: 2, descriptors: 3, log_bytes: 4, ledger_bytes: 5 };
+        records.push(Record::Footprint { at_ns: 8, node: 2, taken });
         records.push(Record::Return(Return { op: OpId(9), at_ns: 5, outcome: a_page_of_refunds() }));
         for record in records {
             assert_eq!(decode(&encoded(&record)), Ok(record));

@@ -224,6 +224,9 @@ pub struct Bounds {
     /// Of what the run issued a second at its best, during its surge. `None`: there is no surge.
     #[serde(default)]
     pub goodput_share: Option<f64>,
+    /// By how much of itself a footprint may grow (V23). `None`: it was not watched.
+    #[serde(default)]
+    pub growth_share: Option<f64>,
 }
 
 impl Default for Bounds {
@@ -236,6 +239,7 @@ impl Default for Bounds {
             known_within_ms: 30_000,
             whole_again_ms: None,
             goodput_share: None,
+            growth_share: None,
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use ecow::EcoString;
 
-use super::cluster::{FaultEvent, Phase, ProcessEvent, StatusSample};
+use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
 use super::seen::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 
@@ -65,6 +65,11 @@ pub enum Record {
         phase: Phase,
     },
     MachineSync(MachineSync),
+    Footprint {
+        at_ns: u64,
+        node: u16,
+        taken: Footprint,
+    },
 }
 
 /// How long the machine itself took to write and sync a little to the disk under the run's folder, which no fault touches.

@@ -47,7 +47,7 @@ fn set(pid: u32, limit: Rlimit) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn numbers(pid: u32) -> anyhow::Result<BTreeSet<u64>> {
+pub(super) fn numbers(pid: u32) -> anyhow::Result<BTreeSet<u64>> {
     let open = fs::read_dir(format!("/proc/{pid}/fd")).with_context(|| format!("looking at what process {pid} has open"))?;
     Ok(open.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
 }

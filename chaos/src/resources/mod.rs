@@ -5,6 +5,7 @@
 //! in the run's undo journal before it is made, and goes when the process is gone; the limit of a process goes with the process.
 
 pub mod descriptors;
+pub mod footprint;
 pub mod probe;
 mod tree;
 

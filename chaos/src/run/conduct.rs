@@ -70,7 +70,7 @@ pub(super) async fn conduct(
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
     }
 
-    let collectors = Collectors::start(cluster, &recorder, folder)?;
+    let collectors = Collectors::start(scenario, cluster, &recorder, folder)?;
     let scenario = &at_its_pace(options, &market, epoch_ms, progress).await.context("finding the cluster's pace")?;
     facts.plan["buyers"] = json!(scenario.buyers());
     let mut aftermath = Aftermath::default();
@@ -306,10 +306,13 @@ struct Collectors {
 }
 
 impl Collectors {
-    fn start(cluster: &Arc<Cluster>, recorder: &Recorder, folder: &RunFolder) -> anyhow::Result<Self> {
+    fn start(scenario: &Scenario, cluster: &Arc<Cluster>, recorder: &Recorder, folder: &RunFolder) -> anyhow::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
-        let samples = cluster.nodes().iter().map(|node| watch(node.id())).collect();
+        let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
+        if scenario.bounds.growth.is_some() {
+            samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
+        }
         let tail = LogTail::create(folder).context("making log.bin")?;
         let log = tokio::spawn(tail.follow(Arc::clone(cluster), stopped.clone()));
         let tail = EventTail::create(folder).context("making events.bin")?;

@@ -2,7 +2,6 @@
 //!
 //! What a fault may take away is asked before it fires (`guards.quorum_margin`, [`crate::faults`]).
 
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use tokio::time::Instant;
 use crate::cluster::{Cluster, Node};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
+use crate::resources::footprint::bytes_below;
 use crate::scenario::{Guards, MoneyAtRisk};
 
 /// Returns the reason when a guard trips; never otherwise.
@@ -105,22 +105,6 @@ pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> 
     let settled_idr = totals.issued_value_idr.saturating_add(totals.held_idr).saturating_add(totals.refunded_idr);
     // More settled than received is for the judge to find (V6).
     Some(totals.received_idr.saturating_sub(settled_idr).try_into().unwrap_or(0))
-}
-
-/// On the disk of `folder`: holes in files are none, and what is mounted within is counted by the file that it is in. Files that go
-/// while they are counted are not counted.
-fn bytes_below(folder: &Path) -> u64 {
-    let Ok(device) = std::fs::metadata(folder).map(|metadata| metadata.dev()) else { return 0 };
-    let Ok(entries) = std::fs::read_dir(folder) else { return 0 };
-    entries
-        .flatten()
-        .map(|entry| match entry.metadata() {
-            Ok(metadata) if metadata.is_dir() && metadata.dev() == device => bytes_below(&entry.path()),
-            // Blocks are of 512 bytes, whatever the file system's own are (stat(2)).
-            Ok(metadata) if metadata.is_file() => metadata.blocks() * 512,
-            _ => 0,
-        })
-        .sum()
 }
 
 #[cfg(test)]

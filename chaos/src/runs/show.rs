@@ -75,6 +75,7 @@ fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
             "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge, {peak_per_s} in the best 4 s"
         )?;
     }
+    verdict.footprints.iter().try_for_each(|growth| writeln!(text, "taken     {growth}"))?;
     if let Some(latency) = verdict.latency_ms {
         let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
         writeln!(text, "latency   p50 {p50}, p99 {p99}, max {max} (of writes)")?;

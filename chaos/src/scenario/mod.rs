@@ -138,7 +138,7 @@ pub struct Phases {
     pub settle: Span,
 }
 
-/// V12, V14, V15 and V22.
+/// V12, V14, V15, V22 and V23.
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TimeBounds {
@@ -156,6 +156,8 @@ pub struct TimeBounds {
     pub whole_again: Span,
     /// Of an overload: orders issued a second during it, at least so much of what the run showed at its best.
     pub goodput_share: Option<f64>,
+    /// Of a soak: by how much memory, descriptors and disk may grow from the middle third of the faults to the last.
+    pub growth: Option<Share>,
 }
 
 impl Default for TimeBounds {
@@ -168,6 +170,7 @@ impl Default for TimeBounds {
             known: Span::from_millis(30_000),
             whole_again: Span::from_millis(3_000),
             goodput_share: None,
+            growth: None,
         }
     }
 }
@@ -258,6 +261,7 @@ impl Scenario {
             known_within_ms: bounds.known.ms(),
             whole_again_ms: Some(bounds.whole_again.ms()),
             goodput_share: bounds.goodput_share,
+            growth_share: bounds.growth.map(|share| f64::from(share.ppm()) / f64::from(Share::WHOLE)),
         }
     }
 
@@ -313,6 +317,15 @@ mod tests {
             let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error:#}"));
             assert_eq!(scenario.name, name);
         }
+    }
+
+    #[test]
+    fn the_soak_has_a_fault_every_thirty_seconds_and_leaves_one_process_alive_throughout() {
+        let soak = Scenario::parse(include_str!("../../scenarios/soak.toml")).unwrap();
+        let faults = crate::faults::plan::plan(&soak, 1).faults;
+        assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
+        assert!(faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into());
+        assert!(soak.judge_bounds().growth_share.is_some());
     }
 
     #[test]
