@@ -92,6 +92,8 @@ pub const RECENT_DIGESTS_MAX: usize = 4_096;
 /// What RocksDB has written to a file is handed to the disk after so many bytes: a sync of the log must not wait behind the
 /// whole write buffer that the kernel kept for later.
 pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
+/// Table files that each store keeps open; more are opened when they are read. At 64 MiB each, 250 million orders.
+pub const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
 /// Diagnostics that RocksDB writes for people, each store.
 pub const ROCKSDB_INFO_LOGS: usize = 3;
 pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
@@ -296,6 +298,8 @@ pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
 pub const HAND_OVER_TRY_WITHIN: Duration = Duration::from_millis(500);
 /// Between two tries to hand leadership over at a stop.
 pub const HAND_OVER_RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// Between two looks whether a drained node leads.
+pub const DRAIN_LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long blocking work may keep the process after everything else has stopped.
 pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Entries and bytes of the log's tail that stay in memory after their sync: seconds of load, so that replication and apply

@@ -64,6 +64,13 @@ fn every_key_is_explained_as_the_program_explains_it() {
 }
 
 #[test]
+fn every_key_says_what_breaks_if_it_is_wrong() {
+    for key in reference().split_terminator("\n\n") {
+        assert!(key.contains("\n# If wrong: "), "{key}");
+    }
+}
+
+#[test]
 fn the_samples_for_machines_and_containers_are_good_for_each_member() {
     for (files, members) in [(&["systemd/shared.toml", "systemd/node.toml"][..], 5), (&["containers/cluster.toml"], 3)] {
         for id in 1..=members {

@@ -14,9 +14,10 @@ fn generated(args: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Where a program is missing, a test says so and shows nothing.
+/// Where a program is missing, a test says so and shows nothing; on a machine that is there to test (`CI=true`) it fails.
 fn output_of(program: &str, args: &[&str]) -> Option<Output> {
     let output = Command::new(program).args(args).output();
+    assert!(output.is_ok() || std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, and no {program}");
     output.inspect_err(|error| eprintln!("nothing is shown here: {program}: {error}")).ok()
 }
 

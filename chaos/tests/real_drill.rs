@@ -279,7 +279,7 @@ fn a_drill_is_in_the_way_of_each_failure_of_2024_and_none_happens() {
     }
 }
 
-/// The faults of `SHORT` last 200 ms: hardly a scrape interval.
+/// One fault lasts for several scrapes, the other hardly for one.
 #[test]
 fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark() {
     let port = prometheus_here::free_port();
@@ -287,7 +287,8 @@ fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark()
     let _alone = one_at_a_time();
     prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
     // Time for Prometheus to begin: what had fired when it first looked is no increase to it.
-    let unhurried = SHORT.replace("warm_up = \"1s\"", "warm_up = \"8s\"");
+    let unhurried =
+        SHORT.replace("warm_up = \"1s\"", "warm_up = \"8s\"").replacen("lasts = \"200ms\"", "lasts = \"1500ms\"", 1);
     let mut drill = Drill::start_with(&unhurried, &["--metrics", &format!("127.0.0.1:{port}")]);
     let kinds = ["kill-leader", "stop-leader"];
     prometheus.wait_for("the run is scraped", "stampede_drill_info", |series| series.len() == 1);
@@ -296,6 +297,9 @@ fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark()
     });
     drill.wait_for_phase("faults");
     prometheus.wait_for("both kinds have fired", "stampede_drill_faults_total>0", |series| series.len() == kinds.len());
+    prometheus.wait_for("the long one was seen to be on", "max_over_time(stampede_drill_active[5m])==1", |series| {
+        series.iter().any(|labels| labels["fault"] == "kill-leader")
+    });
     let marks = prometheus_here::annotation("Drill faults");
     prometheus.wait_for("the dashboards have a mark for each", &marks, |series| {
         kinds.iter().all(|kind| series.iter().any(|labels| labels["fault"] == *kind))

@@ -224,6 +224,8 @@ pub struct NodeStatus {
     pub hears_leader: bool,
     pub last_log_index: Option<u64>,
     pub committed: Option<LogPosition>,
+    /// As the leader last said: ahead of `committed` while this node's log lacks entries.
+    pub leader_committed: Option<LogPosition>,
     pub applied: Option<LogPosition>,
     pub snapshot: Option<LogPosition>,
     pub purged: Option<LogPosition>,
@@ -236,6 +238,7 @@ pub struct NodeStatus {
     pub removed: bool,
     /// The cluster has been initialised, as far as this node has heard.
     pub initialized: bool,
+    /// It is drained, or stopping.
     pub draining: bool,
     /// This node's disk has less room than its floor.
     pub disk_low: bool,
@@ -251,6 +254,13 @@ impl NodeStatus {
     #[must_use]
     pub fn leads(&self) -> bool {
         self.role == Role::Leader
+    }
+
+    /// Committed entries that this node knows of and has not applied, those that it has yet to be sent among them.
+    #[must_use]
+    pub fn apply_lag(&self) -> u64 {
+        let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
+        index(self.committed).max(index(self.leader_committed)).saturating_sub(index(self.applied))
     }
 
     /// Of this node itself: see [`MemberStatus::ledger_differs`].

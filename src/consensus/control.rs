@@ -9,8 +9,8 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ServerState};
 
-use super::api::{ExportError, InitError, MemberStatus, SnapshotError, TransferError};
-use super::leadership::Leadership;
+use super::api::{ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError};
+use super::leadership::{Leadership, last_answer};
 use super::node::Node;
 use super::peer_link::{PeerLink, Peers};
 use super::state_machine::committed_entry;
@@ -98,22 +98,33 @@ where
             {
                 return Err(TransferError::NotEligible(to));
             }
-            let last = status.last_log_index.unwrap_or(0);
-            let others = status.members.iter().filter(|member| member.voter && member.node_id != me);
-            let wanted = others.filter(|member| to.is_none_or(|to| member.node_id == to));
-            let is_near = |member: &&MemberStatus| {
-                member.matched.is_some_and(|matched| last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX)
-            };
-            // One whose disk is low, or whose ledger differs, would hand over at once.
-            let may_stay = |member: &MemberStatus| member.disk_low != Some(true) && member.ledger_differs.is_none();
-            if let Some(to) = wanted.filter(is_near).max_by_key(|member| (may_stay(member), member.matched, member.node_id)) {
-                return Ok(to.node_id);
+            if let Some(to) = self.successor(&status, |member| to.is_none_or(|to| member.node_id == to)) {
+                return Ok(to);
             }
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(TransferError::Deadline);
             }
             TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
         }
+    }
+
+    /// As leader: the best of the other voters that are wanted, answer, and lack next to nothing. (Where nothing is written, a dead
+    /// node lacks nothing.)
+    pub(super) fn successor(&self, status: &NodeStatus, is_wanted: impl Fn(&MemberStatus) -> bool) -> Option<u64> {
+        let last = status.last_log_index.unwrap_or(0);
+        let can_lead = |member: &&MemberStatus| {
+            let is_near =
+                member.matched.is_some_and(|matched| last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX);
+            member.voter && member.node_id != status.node_id && member.heard == Some(true) && is_near
+        };
+        let answered = |member: &MemberStatus| last_answer(&self.inner.raft.metrics().borrow_watched(), member.node_id);
+        let wanted = status.members.iter().filter(can_lead).filter(|member| is_wanted(member));
+        wanted.max_by_key(|member| (self.would_stay(member), member.matched, answered(member))).map(|member| member.node_id)
+    }
+
+    /// Any other would hand the office on at once.
+    pub(super) fn would_stay(&self, member: &MemberStatus) -> bool {
+        member.disk_low != Some(true) && member.ledger_differs.is_none() && !self.inner.draining.peer(member.node_id)
     }
 
     /// Builds a snapshot of what is applied now, and answers with its log index.

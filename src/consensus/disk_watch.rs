@@ -19,7 +19,7 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant, Raft};
 
-use super::leadership::Leadership;
+use super::leadership::{Leadership, last_answer};
 use super::log_store::RaftLog;
 use super::metrics::Metrics;
 use super::state_machine::StateMachine;
@@ -57,14 +57,14 @@ pub(super) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     }
 }
 
-/// The voter that lacks least, of those that may lead; this node left out.
+/// The voter that lacks least, of those that may lead; this node left out. Of equals the one that answered last: the other may be dead.
 pub(super) fn furthest_other<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     may_lead: impl Fn(u64) -> bool,
 ) -> Option<u64> {
     let replication = metrics.replication.as_ref()?;
     let others = metrics.membership_config.membership().voter_ids().filter(|voter| *voter != metrics.id && may_lead(*voter));
-    others.max_by_key(|voter| replication.get(voter).copied().flatten())
+    others.max_by_key(|voter| (replication.get(voter).copied().flatten(), last_answer(metrics, *voter)))
 }
 
 /// What is written to the ledger, of what is committed: log indexes.

@@ -93,8 +93,15 @@ pub(super) fn hears_a_majority<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfi
 
 /// As leader: that member has answered a heartbeat within this time.
 pub(super) fn has_answered<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, node_id: u64, within: Duration) -> bool {
-    let last = metrics.heartbeat.as_ref().and_then(|answered| answered.get(&node_id).copied().flatten());
-    last.is_some_and(|last| last.elapsed() <= within)
+    last_answer(metrics, node_id).is_some_and(|last| last.elapsed() <= within)
+}
+
+/// As leader: when the last heartbeat was sent that this member has answered.
+pub(super) fn last_answer<RT: AsyncRuntime>(
+    metrics: &RaftMetrics<TypeConfig<RT>>,
+    node_id: u64,
+) -> Option<InstantOf<TypeConfig<RT>>> {
+    metrics.heartbeat.as_ref()?.get(&node_id)?.map(|last| *last)
 }
 
 /// When a leader was last heard, and followed, here: openraft knows it, and does not tell. And for how long that leader had then

@@ -15,6 +15,7 @@ mod control;
 mod cut_off;
 mod digest_watch;
 mod disk_watch;
+mod drain;
 mod expiry;
 mod first_failure;
 mod flights;

@@ -28,6 +28,7 @@ use openraft::{AnyError, AsyncRuntime, OptionalSend, StorageError};
 
 use super::agreed_time::AgreedTime;
 use super::codec::WireError;
+use super::drain::Draining;
 use super::first_failure::FirstFailure;
 use super::low_disks::LowDisks;
 use super::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
@@ -78,15 +79,12 @@ impl<P: Peers> Links<P> {
 pub(super) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(super) links: Arc<Links<P>>,
     pub(super) failure: FirstFailure,
-    pub(super) time: Arc<AgreedTime<RT>>,
-    pub(super) low_disks: Arc<LowDisks>,
-    pub(super) unanswered: Arc<Unanswered<RT>>,
+    pub(super) heard: Arc<Heard<RT>>,
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
     fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P::Link> {
-        let (time, low_disks, unanswered) = (self.time.clone(), self.low_disks.clone(), self.unanswered.clone());
-        let heard = Heard { target, time, low_disks, unanswered };
+        let heard = self.heard.clone();
         Network { target, link: self.links.to(target, node), append_answer_within, failure: self.failure.clone(), heard }
     }
 }
@@ -112,29 +110,22 @@ pub(super) struct Network<RT: AsyncRuntime, K> {
     append_answer_within: Option<Duration>,
     /// Of this node's own snapshot, when it is read to be sent.
     failure: FirstFailure,
-    heard: Heard<RT>,
+    heard: Arc<Heard<RT>>,
 }
 
-/// What a peer tells of itself with each answer.
-struct Heard<RT: AsyncRuntime> {
-    target: u64,
-    time: Arc<AgreedTime<RT>>,
-    low_disks: Arc<LowDisks>,
-    unanswered: Arc<Unanswered<RT>>,
-}
-
-impl<RT: AsyncRuntime> Clone for Heard<RT> {
-    fn clone(&self) -> Self {
-        let (time, low_disks, unanswered) = (self.time.clone(), self.low_disks.clone(), self.unanswered.clone());
-        Self { target: self.target, time, low_disks, unanswered }
-    }
+/// What peers tell of themselves with their answers.
+pub(super) struct Heard<RT: AsyncRuntime> {
+    pub(super) time: Arc<AgreedTime<RT>>,
+    pub(super) low_disks: Arc<LowDisks>,
+    pub(super) draining: Arc<Draining>,
+    pub(super) unanswered: Arc<Unanswered<RT>>,
 }
 
 impl<RT: AsyncRuntime> Heard<RT> {
-    fn note(&self, clock_ms: u64, disk_low: bool) {
-        self.time.heard(self.target, clock_ms);
-        self.low_disks.heard(self.target, disk_low);
-        self.unanswered.answered(self.target);
+    fn note(&self, peer: u64, clock_ms: u64, disk_low: bool) {
+        self.time.heard(peer, clock_ms);
+        self.low_disks.heard(peer, disk_low);
+        self.unanswered.answered(peer);
     }
 }
 
@@ -158,7 +149,7 @@ impl<RT: AsyncRuntime, K> Network<RT, K> {
         response: Result<raft::VoteResponse, LinkError>,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
-        self.heard.note(response.clock_ms, response.disk_low);
+        self.heard.note(self.target, response.clock_ms, response.disk_low);
         wire::vote_response_from_wire(response).map_err(nonsense)
     }
 }
@@ -181,11 +172,11 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
-        let heard = self.heard.clone();
+        let (target, heard) = (self.target, self.heard.clone());
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {
             let term = request.vote.leader_id.term;
             let refuses_new_orders = heard.low_disks.refused_in() == Some(term);
-            wire::append_to_wire(&request, refuses_new_orders, heard.unanswered.sent(heard.target, term))
+            wire::append_to_wire(&request, refuses_new_orders, heard.unanswered.sent(target, term))
         };
         let mut requests = input.map(to_wire).boxed();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
@@ -198,7 +189,8 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
             let heard = self.heard.clone();
             let hear = move |response: &Result<AppendResponse, LinkError>| {
                 if let Ok(response) = response {
-                    heard.note(response.clock_ms, response.disk_low);
+                    heard.note(target, response.clock_ms, response.disk_low);
+                    heard.draining.heard(target, response.draining);
                 }
             };
             Ok(responses.inspect(hear).map(append_result).boxed())

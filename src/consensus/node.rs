@@ -17,12 +17,13 @@ use super::calls::Sender;
 use super::config::raft_config;
 use super::cut_off::CutOff;
 use super::digest_watch::{self, Ledgers};
+use super::drain::Draining;
 use super::leadership::LeaderHeard;
 use super::lines::StreamOrder;
 use super::log_store::RaftLog;
 use super::low_disks::LowDisks;
 use super::metrics::Metrics;
-use super::network::{Links, NetworkFactory};
+use super::network::{Heard, Links, NetworkFactory};
 use super::peer_link::{PeerLink, Peers};
 #[cfg(feature = "planted-bugs")]
 use super::planted_refunds;
@@ -66,7 +67,7 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     cut_off: Arc<CutOff<RT>>,
     /// A change of the membership is under way.
     pub(super) changing_members: Arc<AtomicBool>,
-    pub(super) draining: AtomicBool,
+    pub(super) draining: Arc<Draining>,
     pub(super) stopped: Arc<AtomicBool>,
 }
 
@@ -144,13 +145,14 @@ where
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
         let time = Arc::new(AgreedTime::new(clock));
         let (low_disks, unanswered) = (Arc::<LowDisks>::default(), Arc::<Unanswered<RT>>::default());
-        let network = NetworkFactory {
-            links: links.clone(),
-            failure: log.failure().clone(),
+        let draining = Arc::<Draining>::default();
+        let heard = Heard {
             time: time.clone(),
             low_disks: low_disks.clone(),
+            draining: draining.clone(),
             unanswered: unanswered.clone(),
         };
+        let network = NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: Arc::new(heard) };
         let raft = Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine).await;
         let raft = raft.map_err(|fatal| match log.failure().get() {
             Some(error) => StartError::Storage(error),
@@ -191,7 +193,7 @@ where
             ledgers: Ledgers::default(),
             cut_off,
             changing_members: Arc::default(),
-            draining: AtomicBool::new(false),
+            draining,
             stopped,
         };
         let node = Self { inner: Arc::new(inner) };
@@ -213,6 +215,7 @@ where
         let floor_watch = floor_watch::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
         drop(TypeConfig::<RT>::spawn(floor_watch));
         drop(TypeConfig::<RT>::spawn(turn_away(cut_off.clone(), proposer.clone(), reads.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(self.clone().hand_over_while_drained()));
         // A planted bug is for the judges of drills and simulations to find.
         if planted::chosen().is_none() {
             drop(TypeConfig::<RT>::spawn(digest_watch::run(self.clone())));
@@ -363,15 +366,15 @@ where
         self.leadership().leader().filter(|leader| *leader != self.inner.settings.node_id)
     }
 
-    /// Says in the status that this node is about to stop. Calls go on working, also after `transfer_leader` has moved
-    /// leadership away: they go to the new leader.
-    pub fn begin_drain(&self) {
-        self.inner.draining.store(true, Ordering::Release);
+    /// As it was started.
+    #[must_use]
+    pub fn settings(&self) -> &NodeSettings {
+        &self.inner.settings
     }
 
     /// Stops all tasks. What was proposed and not answered is unknown to its callers.
     pub async fn shutdown(&self) {
-        self.inner.draining.store(true, Ordering::Release);
+        self.begin_stop();
         self.inner.stopped.store(true, Ordering::Release);
         self.inner.proposer.stop("the node is stopping");
         // Its result tells only whether the task panicked; `status` has the reason.

@@ -67,14 +67,14 @@ where
             )
         });
         let (heard, time) = (self.inner.leader_heard.clone(), self.inner.time.clone());
-        let low_disks = self.inner.low_disks.clone();
+        let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
                 // Not when it comes: to one whose disk stands still, and who therefore cannot follow, it comes too.
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
                     heard.now(Duration::from_millis(last_told_ms.load(Ordering::Relaxed)));
                 }
-                Ok(wire::append_result_to_wire(&result, time.own_ms(), low_disks.own()))
+                Ok(wire::append_result_to_wire(&result, time.own_ms(), low_disks.own(), draining.own()))
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });

@@ -1,7 +1,6 @@
 //! What a node knows of itself and of the others, at once.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::Fatal;
@@ -67,6 +66,7 @@ where
             last_log_index: metrics.last_log_index.max(last.map(|last| last.index)),
             // After a start openraft knows more than the log: what the ledger has applied is committed.
             committed: metrics.local_committed.max(committed).as_ref().map(wire::position),
+            leader_committed: metrics.cluster_committed.as_ref().map(wire::position),
             applied: ledger.applied,
             snapshot: metrics.snapshot.as_ref().map(wire::position),
             purged: metrics.purged.as_ref().map(wire::position),
@@ -75,7 +75,7 @@ where
             joint: membership.get_joint_config().len() > 1,
             removed: ledger.cluster.was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
             initialized,
-            draining: self.inner.draining.load(Ordering::Acquire),
+            draining: self.inner.draining.own(),
             disk_low: self.inner.low_disks.own(),
             refuses_new_orders: self.refuses_new_orders(),
             ledgers_disagree: self.inner.ledgers.is_undecided(),

@@ -145,6 +145,7 @@ pub(super) fn append_result_to_wire<RT: AsyncRuntime>(
     result: &StreamAppendResult<TypeConfig<RT>>,
     clock_ms: u64,
     disk_low: bool,
+    draining: bool,
 ) -> raft::AppendResponse {
     use raft::append_response::Result as Wire;
     let result = match result {
@@ -152,7 +153,7 @@ pub(super) fn append_result_to_wire<RT: AsyncRuntime>(
         Err(StreamAppendError::Conflict(expected)) => Wire::Conflict(raft::Conflict { expected: Some(position(expected)) }),
         Err(StreamAppendError::HigherVote(vote)) => Wire::HigherVote(vote_to_wire(vote)),
     };
-    raft::AppendResponse { result: Some(result), clock_ms, disk_low }
+    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining }
 }
 
 pub(super) fn append_result_from_wire<RT: AsyncRuntime>(

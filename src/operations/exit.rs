@@ -17,8 +17,8 @@ pub enum Code {
     TimedOut = 8,
     Configuration = 9,
     Unhealthy = 10,
-    /// Works, but one more loss stops it.
-    OneLossFromStopping = 11,
+    /// Works, but lacks a voter, or can spare none.
+    Degraded = 11,
     VerificationFailed = 12,
     /// A node stopped: reading, writing or syncing its disk failed.
     StorageIo = 20,
@@ -44,7 +44,7 @@ impl Code {
         Self::TimedOut,
         Self::Configuration,
         Self::Unhealthy,
-        Self::OneLossFromStopping,
+        Self::Degraded,
         Self::VerificationFailed,
         Self::StorageIo,
         Self::StorageCorrupt,

@@ -61,7 +61,7 @@ pub const READINESS: [&str; 10] =
 /// In the order of [`READINESS`].
 #[must_use]
 pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
-    let lag = apply_lag(status);
+    let lag = status.apply_lag();
     let others = lifecycle.series_of_other_keys();
     vec![
         check("started", lifecycle.is_started.load(Relaxed), || "listeners are not open yet".to_owned()),
@@ -99,13 +99,6 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
     ]
 }
 
-/// Committed entries, as far as this node knows, that it has not applied.
-#[must_use]
-pub fn apply_lag(status: &NodeStatus) -> u64 {
-    let index = |position: Option<crate::storage::LogPosition>| position.map_or(0, |position| position.index);
-    index(status.committed).saturating_sub(index(status.applied))
-}
-
 #[cfg(test)]
 pub mod tests {
     use super::*;
@@ -138,6 +131,7 @@ pub mod tests {
             hears_leader: true,
             last_log_index: Some(10),
             committed: Some(LogPosition { term: 3, index: 10 }),
+            leader_committed: None,
             applied: Some(LogPosition { term: 3, index: 10 }),
             snapshot: None,
             purged: None,
@@ -165,13 +159,14 @@ pub mod tests {
         lifecycle.started();
         let far_behind = Some(LogPosition { term: 3, index: 11 + READY_APPLY_LAG_ENTRIES_MAX });
         let differs = |node_id| vec![MemberStatus { ledger_differs: Some(7), ..member(node_id) }];
-        let table: [(NodeStatus, &[&str]); 11] = [
+        let table: [(NodeStatus, &[&str]); 12] = [
             (healthy(), &[]),
             (NodeStatus { role: Role::Learner, ..healthy() }, &["voter"]),
             (NodeStatus { fatal: Some("disk".to_owned()), ..healthy() }, &["running"]),
             (NodeStatus { initialized: false, leader: None, hears_leader: false, ..healthy() }, &["initialized", "leader"]),
             (NodeStatus { hears_leader: false, ..healthy() }, &["leader"]),
             (NodeStatus { committed: far_behind, ..healthy() }, &["applied"]),
+            (NodeStatus { leader_committed: far_behind, ..healthy() }, &["applied"]),
             (NodeStatus { members: differs(2), ..healthy() }, &["ledger"]),
             (NodeStatus { members: differs(3), ..healthy() }, &[]),
             (NodeStatus { disk_low: true, ..healthy() }, &["disk"]),

@@ -105,7 +105,8 @@ impl AdminService for Admin {
         self.calls
             .init
             .count(async {
-                let name = request.into_inner().cluster_name;
+                let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
+                let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
                 validate::cluster_name(&name).map_err(Failure::from)?;
                 let cluster_id = self.initialize(name).await?;
                 Ok(Response::new(admin::InitResponse { cluster_id }))
@@ -142,6 +143,19 @@ impl AdminService for Admin {
                     self.edge.with_leader(error.into(), leader)
                 })?;
                 Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
+            })
+            .await
+    }
+
+    async fn set_drained(
+        &self,
+        request: Request<admin::SetDrainedRequest>,
+    ) -> Result<Response<admin::SetDrainedResponse>, Status> {
+        self.calls
+            .set_drained
+            .count(async {
+                self.node().set_drained(request.get_ref().drained);
+                Ok(Response::new(admin::SetDrainedResponse {}))
             })
             .await
     }

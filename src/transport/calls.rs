@@ -179,6 +179,7 @@ methods! {
         init "Init" "unary";
         get_status "GetStatus" "unary";
         transfer_leader "TransferLeader" "unary";
+        set_drained "SetDrained" "unary";
         trigger_snapshot "TriggerSnapshot" "unary";
         open_series "OpenSeries" "unary";
         list_series "ListSeries" "unary";

@@ -45,6 +45,7 @@ pub(super) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, st
         audit_head,
         members: members(&status),
         draining: status.draining,
+        apply_lag_entries: status.apply_lag(),
         totals,
         uptime_ms,
         hears_leader: status.hears_leader,

@@ -115,3 +115,28 @@ fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_
     let log = cluster.log(leader);
     assert!(log.contains("\"event\":\"leadership_handed_over\""), "{log}");
 }
+
+#[test]
+fn a_drained_leader_has_handed_over_is_not_ready_and_fails_no_call() {
+    let cluster = Cluster::running();
+    let mut load = Load::new();
+    cluster.nodes().into_iter().for_each(|node| load.at(&cluster.client_address(node)));
+    load.until_sold(ORDERS_EACH_SIDE);
+    cluster.json(None, &["health", "--wait"]);
+    let leader = cluster.leader().unwrap();
+    let successor = cluster.json(None, &["drain", &leader.to_string()])["leader"].as_u64().unwrap();
+    assert_ne!(successor, leader);
+    let (code, checks) = cluster.http(leader, "/readyz?verbose").unwrap();
+    assert!(code == 503 && checks.contains("drained"), "{checks}");
+    load.until_sold(ORDERS_EACH_SIDE);
+
+    let second = cluster.stampede(&["drain", &successor.to_string()]);
+    assert_eq!(second.status.code(), Some(5), "{second:?}");
+    assert!(String::from_utf8_lossy(&second.stderr).contains("the quorum is 2"), "{second:?}");
+    assert_eq!(cluster.figure(successor, "stampede_draining"), Some(0));
+    assert_eq!(cluster.stampede(&["drain", "9"]).status.code(), Some(7));
+
+    cluster.json(None, &["undrain", &leader.to_string()]);
+    until("it is ready", || cluster.http(leader, "/readyz").is_some_and(|(code, _)| code == 200));
+    load.end();
+}

@@ -240,6 +240,7 @@ mod tests {
             joint: false,
             removed: false,
             initialized: true,
+            leader_committed: None,
             draining: false,
             disk_low: false,
             refuses_new_orders: false,

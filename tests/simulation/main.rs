@@ -13,6 +13,7 @@ mod checks;
 mod cluster;
 mod directed;
 mod disk;
+mod hand_overs;
 mod ledger;
 mod low_disks;
 mod members;

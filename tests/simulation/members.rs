@@ -13,6 +13,7 @@ use stampede::limits;
 use stampede::proto::storage::MemberNode;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
+use crate::directed::{A_WHILE, leader_and_term, others, play};
 use crate::world::{Dice, elapsed, sleep, trace};
 
 const TOKEN: [u8; 16] = [1; 16];
@@ -126,4 +127,21 @@ where
         }
         sleep(cluster.world.micros(Dice::Schedule, PAUSE)).await;
     }
+}
+
+#[test]
+fn of_two_changes_at_one_moment_one_is_made_and_the_other_is_told_to_wait() {
+    play(
+        1,
+        |_| (),
+        |cluster, _shop| async move {
+            sleep(A_WHILE).await;
+            let (leader, _) = leader_and_term(&cluster);
+            let (node, _) = cluster.node(leader).expect("it runs");
+            let remove = |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
+            let told = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
+            assert!(matches!(told[..], [Ok(_), Err(MemberError::InProgress(_))]), "{told:?}");
+            assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
+        },
+    );
 }

@@ -38,6 +38,14 @@ async fn identify(node: &TestNode, from: &str, to: &str) -> Result<IdentifyRespo
 }
 
 #[tokio::test]
+async fn a_cluster_that_is_given_no_name_has_that_of_the_configuration() {
+    let mut node = start().await;
+    node.admin.init(InitRequest::default()).await.unwrap();
+    assert_eq!(node.identity.data().identity().cluster_name, "test");
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn a_node_of_another_cluster_is_refused_by_name() {
     let node = start_with_series().await;
     let ours = node.identity.data().identity().cluster_id;

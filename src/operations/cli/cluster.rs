@@ -16,9 +16,9 @@ use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, Node
 
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
-    /// A name for people, 1 to 64 of a-z 0-9 -
-    #[arg(long, default_value = "stampede")]
-    name: String,
+    /// A name for people, 1 to 64 of a-z 0-9 -; cluster.name of the node's configuration if not given
+    #[arg(long)]
+    name: Option<String>,
     /// Wait, as long as --timeout says, until every member runs
     #[arg(long)]
     wait: bool,
@@ -40,8 +40,9 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     // All members must run: what one of them cannot do, no other can.
     let first = global.admin.iter().take(1).cloned().collect();
     let servers = Servers { addresses: first, ..global.admins() };
-    let call = Call::write("making the cluster", "stampede status", format!("stampede init --name {}", args.name));
-    let message = InitRequest { cluster_name: args.name.clone() };
+    let again = args.name.as_ref().map_or("stampede init".to_owned(), |name| format!("stampede init --name {name}"));
+    let call = Call::write("making the cluster", "stampede status", again);
+    let message = InitRequest { cluster_name: args.name.clone().unwrap_or_default() };
     let deadline = Instant::now() + global.timeout;
     let made = loop {
         let made = servers.call(&call, async |to| Client::new(to.channel()).init(to.request(message.clone())).await).await;
@@ -56,7 +57,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
         Ok(made) => made.cluster_id,
         // The cluster itself says whether it is there.
         Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, &servers.addresses[0]).await {
-            Ok(status) if is_made_as(&status, &args.name) => status.cluster_id,
+            Ok(status) if is_made_as(&status, args.name.as_deref()) => status.cluster_id,
             _ => return Err(failure),
         },
         Err(failure) => return Err(failure),
@@ -65,8 +66,10 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     Ok(())
 }
 
-fn is_made_as(status: &GetStatusResponse, name: &str) -> bool {
-    status.role() != NodeRole::Uninitialized && status.cluster_name == name && !status.cluster_id.is_empty()
+fn is_made_as(status: &GetStatusResponse, name: Option<&str>) -> bool {
+    status.role() != NodeRole::Uninitialized
+        && name.is_none_or(|name| status.cluster_name == name)
+        && !status.cluster_id.is_empty()
 }
 
 pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<(), Failure> {
@@ -119,8 +122,8 @@ mod tests {
             role: NodeRole::Follower.into(),
             ..GetStatusResponse::default()
         };
-        assert!(is_made_as(&made, "rush") && !is_made_as(&made, "other"));
+        assert!(is_made_as(&made, Some("rush")) && !is_made_as(&made, Some("other")));
         let bound = GetStatusResponse { role: NodeRole::Uninitialized.into(), ..made };
-        assert!(!is_made_as(&bound, "rush"), "its directory is bound, and the cluster is not made");
+        assert!(!is_made_as(&bound, Some("rush")), "its directory is bound, and the cluster is not made");
     }
 }

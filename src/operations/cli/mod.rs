@@ -8,6 +8,7 @@ mod configuration;
 mod connection;
 mod debug;
 mod demo;
+mod drain;
 mod events;
 mod generate;
 mod list;
@@ -41,8 +42,8 @@ use super::exit::{self, Code, Failure};
 /// For `--help` and the manual; `cluster-config/README.md` has them with more words.
 const EXIT_CODES: &str = "\
 Exit codes: 0 done; 1 failed, or refused by the ledger; 2 wrong usage; 3 unreachable: nothing was sent; 5 refused for safety; \
-6 outcome unknown: the same again is safe; 7 not found; 8 timed out; 9 configuration; 10 unhealthy; 11 works, but one more loss stops \
-it; 12 verification failed. Of `stampede node`: 20 disk failed; 21 what is on the disk is damaged; 22 the data directory is locked, of \
+6 outcome unknown: the same again is safe; 7 not found; 8 timed out; 9 configuration; 10 unhealthy; 11 works, but lacks a voter or can \
+spare none; 12 verification failed. Of `stampede node`: 20 disk failed; 21 what is on the disk is damaged; 22 the data directory is locked, of \
 another node, cluster or format; 23 consensus stopped; 24 removed from the cluster.";
 
 #[derive(Debug, Parser)]
@@ -124,6 +125,10 @@ enum Command {
     /// Who leads
     #[command(subcommand)]
     Leader(cluster::LeaderCommand),
+    /// Make a node ready to be stopped: new calls go elsewhere, another node leads, what is in flight is answered
+    Drain(drain::NodeArg),
+    /// Let a drained node take calls and lead again; a new start does so, too
+    Undrain(drain::NodeArg),
     /// Who is a member: list, add, promote, remove, replace
     #[command(subcommand)]
     Member(member::MemberCommand),
@@ -196,6 +201,8 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Health(args) => block_on(status::health(&global, &args)),
         Command::Top(args) => block_on(top::run(&global, &args)),
         Command::Leader(command) => block_on(cluster::leader(&global, command)),
+        Command::Drain(args) => block_on(drain::drain(&global, args.node)),
+        Command::Undrain(args) => block_on(drain::undrain(&global, args.node)),
         Command::Member(command) => block_on(member::run(&global, command)),
         Command::Order(command) => block_on(order::run(&global, command)),
         Command::Payment(command) => block_on(payment::run(&global, command)),

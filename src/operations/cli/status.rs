@@ -1,5 +1,6 @@
 //! `status` and `health`: the cluster as its operators see it, once or again and again.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
@@ -12,7 +13,7 @@ use super::connection::{Call, Servers};
 use super::exit::{Code, Failure};
 use super::order::short_name;
 use super::output::{self, Record};
-use crate::limits::{HEALTH_LOOK_PAUSE, HEALTH_LOOK_WITHIN};
+use crate::limits::{HEALTH_LOOK_PAUSE, HEALTH_LOOK_WITHIN, READY_APPLY_LAG_ENTRIES_MAX};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
 
@@ -28,7 +29,7 @@ pub(super) struct HealthArgs {
     /// Wait, as long as --timeout says, until the cluster is healthy
     #[arg(long)]
     wait: bool,
-    /// Content with a cluster that works and that one more loss stops
+    /// Content with a cluster that works, but lacks a voter or can spare none
     #[arg(long)]
     allow_degraded: bool,
 }
@@ -77,7 +78,7 @@ pub(super) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
         let judged = judge(&look.answers, global.admin.len());
         let is_good = match &judged {
             Ok(()) => true,
-            Err(failure) => args.allow_degraded && failure.code == Code::OneLossFromStopping,
+            Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
         let is_over = Instant::now() + HEALTH_LOOK_PAUSE >= deadline;
         if is_good || is_over || !args.wait {
@@ -97,7 +98,7 @@ pub(super) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
 }
 
 fn verdict(look: &Look, judged: &Result<(), Failure>) -> Record {
-    let voters = voters(&look.answers);
+    let voters = voters(&look.answers).len();
     let leader = look.answers.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
         ("verdict", json!(word(judged))),
@@ -183,7 +184,7 @@ fn unreachable_row(address: &str) -> Record {
 fn word(judged: &Result<(), Failure>) -> &'static str {
     match judged.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
-        Err(Code::OneLossFromStopping) => "degraded",
+        Err(Code::Degraded) => "degraded",
         Err(Code::Unreachable) => "unreachable",
         Err(_) => "unhealthy",
     }
@@ -198,32 +199,32 @@ fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     let voters = voters(answers);
-    let silent = asked - answers.len();
-    let mut why: Vec<String> = answers.iter().filter_map(lost).collect();
-    let lost = why.len() + silent;
-    why.extend((silent > 0).then(|| format!("{silent} of {asked} do not answer")));
-    let unasked = voters.saturating_sub(asked);
+    let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
+    let mut why: Vec<String> = of_voters().filter_map(lost).collect();
+    // An address that is silent while all voters answer is that of a learner, or of a node that was removed.
+    let absent = voters.len() - of_voters().count();
+    let silent = absent.min(asked - answers.len());
+    let (voters, lost, unasked) = (voters.len(), why.len() + silent, absent - silent);
+    why.extend((silent > 0).then(|| format!("{silent} of {voters} do not answer")));
+    let (why, bring_back) = (why.join(", "), "bring them back, undrain them, make room on their disks, or replace them");
     // A majority is more than half; with exactly that many left, the next loss stops the cluster.
-    let none_to_spare = voters.saturating_sub(lost) == voters / 2 + 1;
-    let bring_back = "bring them back, make room on their disks, or replace them";
-    let (code, message, next) = match (lost, unasked) {
-        (0, 0) if none_to_spare => (
-            Code::OneLossFromStopping,
+    let Some(to_spare) = (voters - lost).checked_sub(voters / 2 + 1) else {
+        return Err(Failure::new(Code::Unhealthy, why, bring_back));
+    };
+    let (message, next) = match (lost, unasked, to_spare) {
+        (0, 0, 0) => (
             format!("a cluster of {voters} has no node to spare: one loss stops it"),
             "`stampede member add`: of three voters one may be lost, of five two",
         ),
-        (0, 0) => return Ok(()),
-        (0, unasked) => (
-            Code::OneLossFromStopping,
+        (0, 0, _) => return Ok(()),
+        (0, _, _) => (
             format!("{unasked} of {voters} members were not asked: whether one more loss stops the cluster is not known"),
             "name the operator addresses of all members with --admin",
         ),
-        (_, _) if none_to_spare => {
-            (Code::OneLossFromStopping, format!("{}; one more loss stops the cluster", why.join(", ")), bring_back)
-        }
-        _ => (Code::Unhealthy, why.join(", "), bring_back),
+        (_, _, 0) => (format!("{why}; one more loss stops the cluster"), bring_back),
+        _ => (format!("{why}; at most {to_spare} more may be lost"), bring_back),
     };
-    Err(Failure::new(code, message, next))
+    Err(Failure::new(Code::Degraded, message, next))
 }
 
 /// Why the cluster cannot count on this node, if it cannot.
@@ -234,13 +235,23 @@ fn lost(status: &GetStatusResponse) -> Option<String> {
         status if status.ledger_differs => "holds another ledger than most",
         // When it is full, the node ends.
         status if status.disk_low => "has a disk that is low",
+        status if status.draining => "is drained, or stopping",
+        status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => "is catching up",
         _ => return None,
     };
     Some(format!("node {} {why}", status.node_id))
 }
 
-fn voters(answers: &[GetStatusResponse]) -> usize {
-    answers.iter().map(|status| status.members.iter().filter(|member| member.voter).count()).max().unwrap_or(0)
+/// As the node knows them that is furthest.
+pub(super) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+    let furthest = answers.iter().max_by_key(|status| (status.committed_index, status.members.len()));
+    furthest.iter().flat_map(|status| &status.members).filter(|member| member.voter).map(|member| member.node_id).collect()
+}
+
+/// Those that answered, and that the cluster can count on.
+pub(super) fn sound_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+    let sound = answers.iter().filter(|status| lost(status).is_none()).map(|status| status.node_id);
+    &voters(answers) & &sound.collect()
 }
 
 /// What no loss of nodes explains, or leaves nothing that works, and what to do about it.
@@ -313,6 +324,11 @@ mod tests {
         }
     }
 
+    /// Of nodes 1, 2, ….
+    fn numbered(answers: &[GetStatusResponse]) -> Vec<GetStatusResponse> {
+        (1..).zip(answers).map(|(node_id, status)| GetStatusResponse { node_id, ..status.clone() }).collect()
+    }
+
     fn with_role(role: NodeRole) -> GetStatusResponse {
         GetStatusResponse { role: role.into(), ..node(true) }
     }
@@ -329,36 +345,60 @@ mod tests {
         let table = [
             (vec![node(true), node(true), node(true)], 3, None),
             (vec![node(true), node(true), behind], 3, None),
-            (vec![node(true)], 1, Some(Code::OneLossFromStopping)),
-            (vec![of_members(1)], 1, Some(Code::OneLossFromStopping)),
-            (vec![of_members(2); 2], 2, Some(Code::OneLossFromStopping)),
+            (vec![node(true)], 1, Some(Code::Degraded)),
+            (vec![of_members(1)], 1, Some(Code::Degraded)),
+            (vec![of_members(2); 2], 2, Some(Code::Degraded)),
             (vec![], 3, Some(Code::Unreachable)),
             (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Uninitialized), node(true), node(true)], 3, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Shutdown), node(true), node(true)], 3, Some(Code::Unhealthy)),
             (vec![node(true), node(true), other_cluster], 3, Some(Code::Unhealthy)),
             (vec![node(true), node(true), other_ledger], 3, Some(Code::Unhealthy)),
-            (vec![node(true), node(true), odd], 3, Some(Code::OneLossFromStopping)),
+            (vec![node(true), node(true), odd], 3, Some(Code::Degraded)),
             (vec![node(false), node(false), node(false)], 3, Some(Code::Unhealthy)),
-            (vec![node(true), node(true), node(false)], 3, Some(Code::OneLossFromStopping)),
-            (vec![node(true), node(true), low()], 3, Some(Code::OneLossFromStopping)),
+            (vec![node(true), node(true), node(false)], 3, Some(Code::Degraded)),
+            (vec![node(true), node(true), low()], 3, Some(Code::Degraded)),
             (vec![refuses(), refuses(), refuses()], 3, Some(Code::Unhealthy)),
-            (vec![node(true), node(true)], 3, Some(Code::OneLossFromStopping)),
+            (vec![node(true), node(true)], 3, Some(Code::Degraded)),
             (vec![node(true), node(false)], 3, Some(Code::Unhealthy)),
             (vec![node(true)], 3, Some(Code::Unhealthy)),
         ];
         for (answers, asked, expected) in table {
-            assert_eq!(judge(&answers, asked).err().map(|failure| failure.code), expected, "{answers:?}");
+            assert_eq!(judge(&numbered(&answers), asked).err().map(|failure| failure.code), expected, "{answers:?}");
         }
     }
 
     #[test]
     fn a_cluster_that_has_none_to_spare_is_degraded_and_says_who_is_missing() {
-        let cut_off = GetStatusResponse { node_id: 3, ..node(false) };
-        let told = in_a_word(judge(&[node(true), node(true), cut_off], 3)).unwrap_err();
+        let told = in_a_word(judge(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
         assert_eq!(told.message, "degraded: node 3 hears no leader; one more loss stops the cluster");
-        let told = in_a_word(judge(&[node(true)], 3)).unwrap_err();
+        let told = in_a_word(judge(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(told.message, "unhealthy: 2 of 3 do not answer");
+    }
+
+    #[test]
+    fn voters_are_counted_and_not_addresses() {
+        let told = |voters, answering: &[u64], asked| {
+            let members: Vec<_> =
+                (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
+            let answer = |node_id: &u64| GetStatusResponse { node_id: *node_id, members: members.clone(), ..node(true) };
+            in_a_word(judge(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
+                .map_or_else(|told| told.message, |()| String::new())
+        };
+        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: 1 of 5 do not answer; at most 1 more may be lost");
+        assert_eq!(told(5, &[1, 2, 3], 5), "degraded: 2 of 5 do not answer; one more loss stops the cluster");
+        assert_eq!(told(5, &[1, 2], 5), "unhealthy: 3 of 5 do not answer");
+        assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
+        for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
+            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members were not asked"), "{who}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_drained_or_still_catches_up_is_not_counted_on() {
+        let drained = GetStatusResponse { draining: true, ..node(true) };
+        let behind = GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
+        assert_eq!(sound_voters(&numbered(&[drained, node(true), behind])), [2].into());
     }
 
     #[test]

@@ -7,7 +7,6 @@ use super::page::Page;
 use crate::consensus::admission::Class;
 use crate::consensus::metrics::Metrics;
 use crate::consensus::{NodeStatus, Role};
-use crate::operations::health::apply_lag;
 use crate::operations::watch::Seen;
 use crate::storage::LogPosition;
 use crate::storage::log::LogTimes;
@@ -53,7 +52,7 @@ pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: us
     page.gauge("stampede_raft_applied_index", "Last entry applied to the ledger", index(status.applied))?;
     page.gauge("stampede_raft_snapshot_index", "Last entry that the newest snapshot holds", index(status.snapshot))?;
     page.gauge("stampede_raft_purged_index", "Last entry that was removed from the log", index(status.purged))?;
-    page.gauge("stampede_raft_apply_lag_entries", "Committed entries that are not applied", apply_lag(status))?;
+    page.gauge("stampede_raft_apply_lag_entries", "Committed entries that are not applied", status.apply_lag())?;
     let voters = status.members.iter().filter(|member| member.voter).count();
     page.gauge("stampede_raft_voters", "Members with a vote", voters)?;
     page.gauge(

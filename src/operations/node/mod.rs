@@ -239,7 +239,7 @@ impl Running {
     async fn stop(&self, ports: &mut Ports, within: Duration) -> Result<(), Failure> {
         let begun = Instant::now();
         self.lifecycle.stopping();
-        self.node.begin_drain();
+        self.node.begin_stop();
         if !hand_over(self, begun + within / 2).await {
             tracing::warn!(
                 event = "leadership_kept",

@@ -159,6 +159,7 @@ fn options() -> Options {
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_FILES_MAX);
     options.set_memtable_prefix_bloom_ratio(limits::LEDGER_WRITE_BUFFER_BLOOM_SHARE);
     options.set_memtable_whole_key_filtering(true);
+    options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = BlockBasedOptions::default();

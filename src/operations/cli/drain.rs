@@ -1,0 +1,82 @@
+//! `drain` and `undrain`: a node is taken out of service before work on its machine, and put back.
+//!
+//! When `drain` ends with 0 the node may be stopped: it does not lead, and the other voters are a sound majority.
+
+use clap::Args;
+use futures_util::future::join_all;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::connection::{Call, Servers};
+use super::exit::{Code, Failure};
+use super::status::{sound_voters, status_of, status_within, voters};
+use super::{Global, output};
+use crate::limits::{DRAIN_LOOK_INTERVAL, HEALTH_LOOK_WITHIN};
+use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
+use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
+
+#[derive(Debug, Args)]
+pub(super) struct NodeArg {
+    /// Its id, as `stampede status` shows it; --admin names all nodes
+    pub(super) node: u64,
+}
+
+pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
+    let deadline = Instant::now() + global.timeout;
+    let (address, all) = find(global, node).await?;
+    can_do_without(node, &all)?;
+    set(global, address, true, format!("stampede drain {node}")).await?;
+    loop {
+        let status = status_of(global, address).await?;
+        // 0: an election is under way, which it may win.
+        if ![0, node].contains(&status.leader_id) {
+            let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(status.leader_id))];
+            output::print_record(global.output, told);
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            let message = format!("node {node} is drained, but knows of no other leader yet");
+            return Err(Failure::new(Code::OutcomeUnknown, message, format!("the same again, or `stampede undrain {node}`")));
+        }
+        sleep(DRAIN_LOOK_INTERVAL).await;
+    }
+}
+
+pub(super) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
+    let (address, _) = find(global, node).await?;
+    set(global, address, false, format!("stampede undrain {node}")).await?;
+    output::print_record(global.output, vec![("node", json!(node)), ("drained", json!(false))]);
+    Ok(())
+}
+
+/// Its operators' address, and what all say that answer.
+async fn find(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
+    let within = global.timeout.min(HEALTH_LOOK_WITHIN);
+    let told = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
+    let Some(at) = told.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
+        let code = if told.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
+        let next = "see `stampede status`, and name all nodes with --admin";
+        return Err(Failure::new(code, format!("node {node} is not among those that answer"), next));
+    };
+    Ok((&global.admin[at], told.into_iter().flatten().collect()))
+}
+
+fn can_do_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
+    let voters = voters(all).len();
+    let (left, quorum) = (sound_voters(all).into_iter().filter(|voter| *voter != node).count(), voters / 2 + 1);
+    if left >= quorum {
+        return Ok(());
+    }
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        format!("without node {node}, {left} of {voters} voters are known to be sound, and the quorum is {quorum}"),
+        "`stampede status`, with all nodes in --admin, says who is not: undrain them or bring them back first",
+    ))
+}
+
+async fn set(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
+    let call = Call::write("telling the node", "stampede status", again);
+    let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
+    let message = SetDrainedRequest { drained };
+    servers.call(&call, async |to| Client::new(to.channel()).set_drained(to.request(message)).await).await.map(drop)
+}
