@@ -34,6 +34,7 @@ CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 DEMO_ARGS ?=
+BENCH ?=
 MUTANTS ?= chaos/src/checks/**
 ARGS ?= --help
 IMAGE ?= stampede
@@ -78,9 +79,9 @@ fix: setup ## Format, and apply what clippy can fix by itself
 	cargo fmt --all
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
 
-bench: build ## Measure orders/s, failover and drill figures on this machine
-	$(CARGO) bench --locked --profile dev $(FEATURES) --bench cluster
-	$(CARGO) bench --locked --profile dev --package stampede-chaos --bench judge
+bench: build ## Measure orders/s, failover and drill figures on this machine (BENCH="overload rolling": these parts alone)
+	$(CARGO) bench --locked --profile dev --workspace $(FEATURES) --bench cluster -- $(BENCH)
+	$(if $(BENCH),,$(CARGO) bench --locked --profile dev --workspace $(FEATURES) --bench judge)
 
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)

@@ -19,6 +19,8 @@ use support::cluster::Cluster;
 use support::failed::Failed;
 use support::load::{self, Buyer};
 use support::overload::overload;
+use support::restarts;
+use support::scrape::scrape;
 
 /// As the nodes have: the client shares their cores, and should take as little of them as it can.
 #[global_allocator]
@@ -48,9 +50,12 @@ async fn main() -> ExitCode {
 async fn measure() -> Result<(), Failed> {
     let mut cluster = Cluster::start().await;
     println!("three nodes and the client on {} cores, fsync on\n", std::thread::available_parallelism().map_or(0, usize::from));
-    // Names of parts: `cargo bench --bench cluster -- batches failover`; none is all of them.
+    // Names of parts: `make bench BENCH="batches failover"`; none is all of them.
     let names: Vec<_> = std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
     let wanted = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
+    if wanted("scrape") {
+        scrape(&cluster).await;
+    }
     if wanted("unary") {
         unary(&cluster).await?;
     }
@@ -66,6 +71,12 @@ async fn measure() -> Result<(), Failed> {
     }
     if wanted("handover") {
         handover(&mut cluster).await;
+    }
+    if wanted("rolling") {
+        restarts::rolling(&mut cluster).await?;
+    }
+    if wanted("restart") {
+        restarts::with_a_million_orders(&mut cluster).await?;
     }
     Ok(())
 }
@@ -104,7 +115,7 @@ async fn batches(cluster: &Cluster) -> Result<(), Failed> {
 
 fn memory(cluster: &Cluster) {
     for node in cluster.nodes() {
-        println!("node {node}: resident {} MiB", cluster.resident_mib(node));
+        println!("node {node}: at most {} MiB resident", cluster.resident_mib_max(node));
     }
     println!();
 }

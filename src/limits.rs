@@ -172,6 +172,13 @@ pub const STREAM_COMMANDS_IN_FLIGHT_MAX: usize = 5 * BATCH_COMMANDS_MAX;
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// Connections of the client port at once: portals keep a few each; with `PUBLIC_CONNECTION_WINDOW_BYTES` unread of each, 1 GiB.
 pub const CLIENT_CONNECTIONS_MAX: usize = 256;
+/// Bytes that calls and their unread answers hold on all of those, from which on the greedy are closed (`transport::unread`): twice what
+/// `CALLS_MAX` calls with their answers take.
+pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// What a call, and a piece of an answer, count for at least: tonic's buffer for a message.
+pub const CALL_BUFFER_BYTES: usize = 8 * 1024;
+/// Calls of one connection, in all its life, that this node resets because they break HTTP/2's rules; then it is closed (CVE-2019-9514).
+pub const CONNECTION_BROKEN_CALLS_MAX: usize = 1_024;
 /// Calls of the client port that are under way on a node when one that confirms money comes. What has come of each lies in
 /// memory: at `CALL_BYTES_MAX`, 64 MiB.
 pub const CALLS_MAX: usize = 8_192;

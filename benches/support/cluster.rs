@@ -11,6 +11,7 @@ use tempfile::TempDir;
 use tonic::transport::Channel;
 
 use super::load::lazy_channel;
+use super::scrape::get;
 
 /// How long a condition may take to come true.
 const WAIT_MAX: Duration = Duration::from_secs(30);
@@ -67,6 +68,10 @@ impl Cluster {
         format!("127.0.0.1:{}", self.ports(node).client)
     }
 
+    pub fn metrics_address(&self, node: u64) -> String {
+        format!("127.0.0.1:{}", self.ports(node).metrics)
+    }
+
     fn config_file(&self, node: u64) -> std::path::PathBuf {
         self.folder.path().join(format!("node-{node}.toml"))
     }
@@ -94,6 +99,8 @@ impl Cluster {
         let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
             .args(["node", "--config"])
             .arg(self.config_file(node))
+            // As the unit and the image have it.
+            .env("MIMALLOC_PURGE_DELAY", "60000")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log.expect("log file"))
@@ -102,16 +109,16 @@ impl Cluster {
         self.processes[index(node)] = Some(child);
     }
 
-    fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
+    pub fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
         AdminServiceClient::new(lazy_channel(&format!("127.0.0.1:{}", self.ports(node).admin)))
     }
 
-    async fn status(&self, node: u64) -> Option<GetStatusResponse> {
+    pub async fn status(&self, node: u64) -> Option<GetStatusResponse> {
         self.processes[index(node)].as_ref()?;
         self.admin(node).get_status(GetStatusRequest {}).await.ok().map(tonic::Response::into_inner)
     }
 
-    async fn until(&self, what: &str, condition: impl AsyncFn() -> bool) {
+    pub async fn until(&self, what: &str, condition: impl AsyncFn() -> bool) {
         let start = Instant::now();
         while !condition().await {
             assert!(start.elapsed() < WAIT_MAX, "waited {WAIT_MAX:?} until {what}");
@@ -163,22 +170,28 @@ impl Cluster {
         assert!(status.success(), "node {node} ended with {status}");
     }
 
+    /// What a load balancer waits for.
+    pub async fn until_ready(&self, node: u64) {
+        let is_ready = async || get(&self.metrics_address(node), "/readyz").await.is_some();
+        self.until(&format!("node {node} is ready"), is_ready).await;
+    }
+
     pub async fn restart(&mut self, node: u64) {
         self.spawn(node);
         self.until(&format!("node {node} answers"), async || self.status(node).await.is_some()).await;
     }
 
-    /// Resident memory of a node, MiB.
     /// # Panics
     /// It does not run.
     pub fn pid(&self, node: u64) -> u32 {
         self.processes[index(node)].as_ref().expect("it runs").id()
     }
 
-    pub fn resident_mib(&self, node: u64) -> u64 {
+    /// The most that its process has had.
+    pub fn resident_mib_max(&self, node: u64) -> u64 {
         let Some(child) = &self.processes[index(node)] else { return 0 };
         let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
-        let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).and_then(|rest| rest.split_whitespace().next());
+        let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).and_then(|rest| rest.split_whitespace().next());
         kib.and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) / 1024
     }
 }

@@ -4,3 +4,5 @@ pub mod cluster;
 pub mod failed;
 pub mod load;
 pub mod overload;
+pub mod restarts;
+pub mod scrape;

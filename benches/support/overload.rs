@@ -39,7 +39,7 @@ pub async fn overload(cluster: &Cluster) -> Result<(), Failed> {
         return Ok(());
     }
     let leader = cluster.leader().await;
-    let shed = rounds(&cluster.client_address(leader)).await?;
+    let shed = rounds(cluster, leader).await?;
     for pid in pids.iter().chain([&client]) {
         pin(*pid, &all);
     }
@@ -48,9 +48,10 @@ pub async fn overload(cluster: &Cluster) -> Result<(), Failed> {
 }
 
 /// Payments that were turned away.
-async fn rounds(leader: &str) -> Result<u64, Failed> {
-    let portals = load::channels(leader, PORTAL_CONNECTIONS).await;
-    let gateway = load::channels(leader, GATEWAY_CONNECTIONS).await;
+async fn rounds(cluster: &Cluster, leader: u64) -> Result<u64, Failed> {
+    let address = cluster.client_address(leader);
+    let portals = load::channels(&address, PORTAL_CONNECTIONS).await;
+    let gateway = load::channels(&address, GATEWAY_CONNECTIONS).await;
     let (mut held_back, mut deaf, mut shed) = (Vec::new(), Vec::new(), 0);
     let mut before = peak(&portals).await?;
     for round in 1..=ROUNDS {
@@ -59,6 +60,7 @@ async fn rounds(leader: &str) -> Result<u64, Failed> {
             let after = peak(&portals).await?;
             println!("round {round}: peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
             percents.push(told(manners, f64::midpoint(before, after), &seen));
+            println!("  the leader has had at most {} MiB resident so far", cluster.resident_mib_max(leader));
             shed += seen.payments_shed.load(Ordering::Relaxed);
             before = after;
         }

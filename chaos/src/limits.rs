@@ -126,7 +126,7 @@ pub const SCAN_DEADLINE: Duration = Duration::from_secs(120);
 /// and a tenth of the scenarios' bounds on the first success.
 pub const SEND_LAG_MAX: Duration = Duration::from_millis(200);
 /// Between two looks at what the nodes take of the machine.
-pub const FOOTPRINT_INTERVAL: Duration = Duration::from_secs(2);
+pub const FOOTPRINT_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the machine's own disk is tried.
 pub const MACHINE_SYNC_INTERVAL: Duration = Duration::from_millis(200);
 /// What is written and synced each time, bytes: as little as a node's log syncs for one order.

@@ -170,7 +170,7 @@ impl Bench {
     }
 
     pub(super) async fn told(&mut self) -> Vec<Command> {
-        self.batches.recv().await.expect("the proposer runs").commands
+        Config::timeout(LONG, self.batches.recv()).await.expect("something is proposed").expect("the proposer runs").commands
     }
 
     pub(super) async fn batch(&mut self) -> usize {

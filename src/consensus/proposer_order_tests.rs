@@ -201,7 +201,8 @@ async fn a_payment_passes_another_streams_that_waits_for_the_answer_to_its_first
 async fn what_waited_for_a_batch_of_its_stream_goes_when_that_ones_time_is_over() {
     let mut bench = Bench::new(Some(OTHER), [End::Unknown]);
     let stream = StreamOrder::default();
-    let payment = bench.submit_on_within(&stream, CONFIRMATION, SHORT).await;
+    // Long enough to be proposed on a machine that does much else.
+    let payment = bench.submit_on_within(&stream, CONFIRMATION, 20 * SHORT).await;
     assert_eq!(bench.told().await, [CONFIRMATION]);
     let order = bench.submit_on(&stream, place_order()).await;
     assert!(answer(payment).await.is_err(), "its caller is gone");

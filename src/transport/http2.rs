@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::{BoxFuture, Either};
-use futures_util::{FutureExt, Stream, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt, TryFutureExt};
 use hyper::body::Incoming;
 use hyper::rt::Executor;
 use hyper::server::conn::http2;
@@ -27,6 +27,7 @@ use tonic::body::Body;
 use crate::limits;
 use crate::transport::incoming::Connection;
 use crate::transport::room::BatchShare;
+use crate::transport::unread::Unread;
 
 /// `Err`: the call is refused, and these headers are all of its answer.
 pub(super) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
@@ -38,26 +39,34 @@ pub(super) async fn serve(
     answer: impl Fn(Request<Incoming>, &BatchShare) -> Answer + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
-    let under_way = GracefulShutdown::new();
+    let (under_way, unread_bytes) = (GracefulShutdown::new(), Arc::default());
     {
         // Closed before the rest is waited for: whoever comes now is to learn that nobody is here.
         let mut incoming = pin!(incoming.take_until(stopped));
         while let Some(connection) = incoming.next().await {
-            tokio::spawn(run(connection, answer.clone(), &under_way));
+            tokio::spawn(run(connection, answer.clone(), Unread::new(Arc::clone(&unread_bytes)), &under_way));
         }
     }
     under_way.shutdown().await;
 }
 
 /// One connection, until it is closed.
-fn run<A>(connection: Connection, answer: A, under_way: &GracefulShutdown) -> impl Future<Output = ()> + Send + use<A>
+fn run<A>(
+    connection: Connection,
+    answer: A,
+    unread: Arc<Unread>,
+    under_way: &GracefulShutdown,
+) -> impl Future<Output = ()> + Send + use<A>
 where
     A: Fn(Request<Incoming>, &BatchShare) -> Answer + Send + 'static,
 {
     let (pass, share) = (Arc::<Pass>::default(), BatchShare::default());
-    let calls = pass.clone();
+    let (calls, charged) = (pass.clone(), unread.clone());
     let service = service_fn(move |request| match answer(request, &share) {
-        Ok(served) => Either::Left(served),
+        Ok(served) => {
+            let charge = charged.call();
+            Either::Left(served.map_ok(|response| response.map(|body| charge.until_read(body))))
+        }
         Err(headers) => {
             calls.is_refused.store(true, Ordering::Relaxed);
             Either::Right(ready(Ok(without_body(headers))))
@@ -66,8 +75,11 @@ where
     let io = TokioIo::new(Held { connection, pass: pass.clone() });
     let mut served = Box::pin(under_way.watch(settings(AtOnce(pass.clone())).serve_connection(io, service)));
     async move {
-        // What goes wrong with a connection, its other end knows.
-        let _ = poll_fn(|context| pass.poll(|| served.as_mut().poll(context))).await;
+        tokio::select! {
+            // What goes wrong with a connection, its other end knows.
+            _ = poll_fn(|context| pass.poll(|| served.as_mut().poll(context))) => {}
+            () = unread.too_much() => tracing::warn!(event = "answers_unread", "a client that does not read its answers was closed"),
+        }
     }
 }
 
@@ -85,6 +97,7 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
         .max_concurrent_streams(limits::CONNECTION_CALLS_MAX)
         .keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
+        .max_local_error_reset_streams(limits::CONNECTION_BROKEN_CALLS_MAX)
         .max_pending_accept_reset_streams(limits::CONNECTION_CALLS_MAX as usize);
     http
 }
@@ -177,9 +190,10 @@ impl AsyncWrite for Held {
 
 #[cfg(test)]
 mod tests {
+    use http_body_util::{BodyExt, Full};
     use hyper::client::conn::http2::{SendRequest, handshake};
     use hyper_util::rt::TokioExecutor;
-    use tokio::io::AsyncWriteExt;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
     use tokio::sync::{Notify, oneshot};
     use tokio::task::JoinHandle;
@@ -226,6 +240,46 @@ mod tests {
 
     fn call(path: &str) -> Request<String> {
         Request::builder().uri(format!("http://node{path}")).body("a request".to_owned()).unwrap()
+    }
+
+    #[tokio::test]
+    async fn who_reads_may_be_sent_any_amount_and_who_does_not_is_closed() {
+        const ANSWERS_MAX: usize = 32;
+        let long = bytes::Bytes::from(vec![0; limits::UNREAD_BYTES_MAX / ANSWERS_MAX]);
+        let (mut callers, _stop, _served) =
+            port(move |_, _| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
+        for _ in 0..ANSWERS_MAX + 8 {
+            callers.send_request(call("/")).await.unwrap().collect().await.unwrap();
+        }
+        let mut unread = Vec::new();
+        while let Ok(answer) = callers.send_request(call("/")).await {
+            unread.push(answer);
+            assert!(unread.len() < ANSWERS_MAX + 8);
+        }
+    }
+
+    #[tokio::test]
+    async fn calls_that_were_given_up_before_the_node_looked_do_not_close_their_connection() {
+        // RFC 9113, section 6.
+        let (headers, reset, settings, go_away) = (1, 3, 4, 7);
+        let frame = |kind: u8, flags: u8, call: u8, payload: &[u8]| {
+            [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, call], payload].concat()
+        };
+        // Whole, and `POST http /` from the static table.
+        let post = |call| frame(headers, 0b101, call, &[0x83, 0x86, 0x84]);
+        let mut sent = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
+        sent.extend((1..201).step_by(2).flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()));
+        sent.extend(post(201));
+        let (connection, mut caller) = connection_and_its_other_end().await;
+        caller.write_all(&sent).await.unwrap();
+        let under_way = GracefulShutdown::new();
+        tokio::spawn(run(connection, |_, _| Err(HeaderMap::new()), Unread::new(Arc::default()), &under_way));
+        let mut head = [0; 9];
+        while (head[3], head[8]) != (headers, 201) {
+            caller.read_exact(&mut head).await.unwrap();
+            assert_ne!(head[3], go_away);
+            caller.read_exact(&mut vec![0; head[2].into()]).await.unwrap();
+        }
     }
 
     #[tokio::test]

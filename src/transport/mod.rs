@@ -36,6 +36,7 @@ mod room;
 pub mod server;
 mod status;
 pub mod support;
+mod unread;
 pub mod validate;
 pub mod wire;
 

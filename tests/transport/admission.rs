@@ -159,9 +159,9 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
         assert!(Instant::now() < until, "{answer:?}");
         answer.is_err_and(|status| status.code() == Code::ResourceExhausted && info(&status).reason == "OVERLOADED")
     };
-    while !is_full(node.client.submit_batch(none()).await.map(drop)) {}
-    // There may be payments among what is turned away.
+    // There may be payments among the batches that are turned away. Asked first: it takes no place from those that are to hold all.
     while !is_full(node.client.place_order(order("AAA", 1)).await.map(drop)) {}
+    while !is_full(node.client.submit_batch(none()).await.map(drop)) {}
     let is_overloaded = |answer| matches!(answer, Answer::Error(error) if error.reason == "OVERLOADED");
     while !is_overloaded(on_stream(Command::PlaceOrder(order("AAA", 4))).await) {
         assert!(Instant::now() < until, "a new order on an open stream is let in");

@@ -11,7 +11,7 @@ use tonic_reflection::pb::v1::server_reflection_client::ServerReflectionClient;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 
-use crate::support::{PATIENCE, start};
+use crate::support::{PATIENCE, channel, start};
 
 #[tokio::test]
 async fn the_client_port_lists_its_services_and_nothing_of_the_peers() {
@@ -35,5 +35,16 @@ async fn the_client_port_lists_its_services_and_nothing_of_the_peers() {
         assert!(Instant::now() < until, "the port never says that it serves");
         tokio::task::yield_now().await;
     }
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn who_watches_the_health_of_a_node_does_not_keep_its_port_open() {
+    let node = start().await;
+    let mut health = HealthClient::new(channel(&node.client_address).await);
+    let mut told = health.watch(HealthCheckRequest::default()).await.unwrap().into_inner();
+    node.close_ports();
+    let ended = async { while told.message().await.unwrap().is_some() {} };
+    tokio::time::timeout(PATIENCE, ended).await.unwrap();
     node.stop().await;
 }

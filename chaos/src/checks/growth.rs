@@ -4,6 +4,8 @@
 //! against the second, by their medians, because buffers and logs fill and are emptied by turns. Memory and descriptors are those of one
 //! process: a node that was started again has given back what it leaked, and shows nothing. The ledger keeps every order for ever, so
 //! what must not grow there is what one order takes.
+//!
+//! A run that is too short for caches to fill, such as an overload, has `bounds.memory` in its place.
 
 use std::fmt;
 
@@ -66,11 +68,29 @@ impl fmt::Display for Growth {
     }
 }
 
+fn finding() -> Finding {
+    Finding::new("V23", "what a node takes of the machine is bounded")
+}
+
+/// `None`: the scenario does not ask.
+#[must_use]
+pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
+    let bytes_max = evidence.facts.bounds.memory_bytes?;
+    let mut finding = finding().unsure_if_empty("node whose memory was seen");
+    for (node, samples) in &evidence.footprints {
+        finding.checked += samples.len() as u64;
+        if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes).max().filter(|most| *most > bytes_max) {
+            finding.violated(&[], None, || format!("node {node} had {} MiB resident, at most {}", most >> 20, bytes_max >> 20));
+        }
+    }
+    Some(finding)
+}
+
 /// `None`: the scenario does not ask.
 #[must_use]
 pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
     let allowed = 1.0 + evidence.facts.bounds.growth_share?;
-    let mut finding = Finding::new("V23", "memory, descriptors and disk stay flat");
+    let mut finding = finding();
     let growths = growths(evidence);
     for growth in &growths {
         finding.checked += 1;
@@ -122,7 +142,7 @@ mod tests {
     use crate::history::{LedgerTotals, StatusSample};
 
     /// One node, seen at the times 0 to 89, at each of which it has issued ten more orders; `alter` is told the time.
-    fn judged(alter: impl Fn(u64, &mut Footprint)) -> Finding {
+    fn run(alter: impl Fn(u64, &mut Footprint)) -> Evidence {
         let mut evidence = Evidence { phases: vec![(0, Phase::Faults), (90, Phase::Heal)], ..Evidence::default() };
         evidence.facts.bounds.growth_share = Some(0.1);
         for at_ns in 0..90 {
@@ -138,7 +158,20 @@ mod tests {
             alter(at_ns, &mut taken);
             evidence.footprints.entry(1).or_default().push((at_ns, taken));
         }
-        nothing_grows(&evidence).unwrap()
+        evidence
+    }
+
+    fn judged(alter: impl Fn(u64, &mut Footprint)) -> Finding {
+        nothing_grows(&run(alter)).unwrap()
+    }
+
+    #[test]
+    fn one_moment_above_the_bound_of_memory_is_too_much() {
+        for (more_bytes, violations) in [(0, 0), (1, 1)] {
+            let mut evidence = run(|at, taken| taken.resident_bytes += more_bytes * u64::from(at == 5));
+            evidence.facts.bounds.memory_bytes = Some(100 << 20);
+            assert_eq!(memory_is_bounded(&evidence).unwrap().violations, violations);
+        }
     }
 
     #[test]

@@ -79,6 +79,7 @@ pub fn check_all(
         witness::reads_fit(evidence, replay),
     ];
     of_run.extend(growth::nothing_grows(evidence));
+    of_run.extend(growth::memory_is_bounded(evidence));
     of_run.extend(sweep::in_real_time(evidence));
     // What contradicts a call directly is shown before what it entails.
     let mut merged = std::mem::take(&mut of_lots.findings);

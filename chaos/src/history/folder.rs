@@ -227,6 +227,9 @@ pub struct Bounds {
     /// By how much of itself a footprint may grow (V23). `None`: it was not watched.
     #[serde(default)]
     pub growth_share: Option<f64>,
+    /// The most that a node may have resident (V23).
+    #[serde(default)]
+    pub memory_bytes: Option<u64>,
 }
 
 impl Default for Bounds {
@@ -240,6 +243,7 @@ impl Default for Bounds {
             whole_again_ms: None,
             goodput_share: None,
             growth_share: None,
+            memory_bytes: None,
         }
     }
 }

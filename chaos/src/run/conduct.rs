@@ -310,7 +310,7 @@ impl Collectors {
         let (stop, stopped) = watch::channel(false);
         let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
         let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
-        if scenario.bounds.growth.is_some() {
+        if scenario.bounds.need_footprints() {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
         let tail = LogTail::create(folder).context("making log.bin")?;

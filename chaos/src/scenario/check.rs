@@ -25,7 +25,10 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, is {share}");
     ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be 1 or more, is {}", scenario.bounds.p99_factor);
     // A disk cannot be unmounted while its files are being counted.
-    ensure!(scenario.bounds.growth.is_none() || !scenario.faults.need_disks(), "bounds.growth cannot go with faults of disks");
+    ensure!(
+        !scenario.bounds.need_footprints() || !scenario.faults.need_disks(),
+        "bounds.growth and bounds.memory cannot go with faults of disks"
+    );
     check_guards(scenario)
 }
 

@@ -158,6 +158,16 @@ pub struct TimeBounds {
     pub goodput_share: Option<f64>,
     /// Of a soak: by how much memory, descriptors and disk may grow from the middle third of the faults to the last.
     pub growth: Option<Share>,
+    /// The most that a node may have resident.
+    pub memory: Option<Size>,
+}
+
+impl TimeBounds {
+    /// What the nodes take of the machine must be watched.
+    #[must_use]
+    pub fn need_footprints(&self) -> bool {
+        self.growth.is_some() || self.memory.is_some()
+    }
 }
 
 impl Default for TimeBounds {
@@ -171,6 +181,7 @@ impl Default for TimeBounds {
             whole_again: Span::from_millis(3_000),
             goodput_share: None,
             growth: None,
+            memory: None,
         }
     }
 }
@@ -261,6 +272,7 @@ impl Scenario {
             known_within_ms: bounds.known.ms(),
             whole_again_ms: Some(bounds.whole_again.ms()),
             goodput_share: bounds.goodput_share,
+            memory_bytes: bounds.memory.map(Size::bytes),
             growth_share: bounds.growth.map(|share| f64::from(share.ppm()) / f64::from(Share::WHOLE)),
         }
     }

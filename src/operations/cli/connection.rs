@@ -87,6 +87,16 @@ struct Told {
     is_not_known: bool,
 }
 
+impl Told {
+    fn hear(&mut self, address: &str, status: &Status) {
+        // Silence until the time is over does not take the place of a server's reason.
+        if self.last.is_none() || !is_silence(status) {
+            self.last = Some(format!("{address}: {}", said(status)));
+        }
+        self.is_not_known &= status.code() == GrpcCode::Unimplemented;
+    }
+}
+
 impl Servers {
     /// # Errors
     /// The server's refusal, or that none answered; the code says whether it can have happened.
@@ -109,11 +119,7 @@ impl Servers {
                     Ok(Err(status)) => status,
                     Err(_) => Status::deadline_exceeded("no answer in time"),
                 };
-                // Silence until the time is over does not take the place of a server's reason.
-                if told.last.is_none() || !is_silence(&status) {
-                    told.last = Some(format!("{address}: {}", said(&status)));
-                }
-                told.is_not_known &= status.code() == GrpcCode::Unimplemented;
+                told.hear(address, &status);
                 match effect_of(&status) {
                     // An earlier attempt may still be on its way to a leader, and find what this one did not.
                     Effect::None if told.may_have_happened && may_yet_be_done(&status) => {}
@@ -395,21 +401,13 @@ mod tests {
         assert_eq!(result.await.unwrap_err().code, Code::TimedOut);
     }
 
-    #[tokio::test]
-    async fn the_reason_that_a_server_gave_is_told_and_not_the_silence_in_which_the_time_ended() {
-        let (_listener, address) = silent_listener().await;
+    #[test]
+    fn the_reason_that_a_server_gave_is_told_and_not_the_silence_in_which_the_time_ended() {
         for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no answer in time")] {
-            let attempts = std::cell::Cell::new(0);
-            let (servers, read) = (servers(&[&address]), Call::read("reading"));
-            let result = servers.call::<()>(&read, async |_| {
-                attempts.set(attempts.get() + 1);
-                Err(if attempts.get() == 1 { with_effect("retry") } else { silence.clone() })
-            });
-            let failure = result.await.unwrap_err();
-            assert!(
-                attempts.get() > 1 && failure.to_string().contains(&format!("last answer from {address}: told")),
-                "{failure}"
-            );
+            let mut told = Told::default();
+            told.hear("a:1", &with_effect("retry"));
+            told.hear("b:1", &silence);
+            assert_eq!(told.last.as_deref(), Some("a:1: told"));
         }
     }
 

@@ -234,7 +234,8 @@ mod tests {
 
     #[tokio::test]
     async fn who_sends_and_never_reads_keeps_nobody_out() {
-        let port = port(Bounds { answer_within: SHORT, ..bounds(1) }).await;
+        // With the last place it would be closed behind its first answer.
+        let port = port(Bounds { answer_within: SHORT, ..bounds(2) }).await;
         let mut deaf = connection(&port, "").await;
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);
         while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("it is given up").is_ok() {}

@@ -1,0 +1,175 @@
+//! What buyers feel of a rolling restart, beside what they feel of a hand-over; and how soon a node with a large ledger is back.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use stampede::proto::admin::TransferLeaderRequest;
+use stampede::proto::v1::GetOrderRequest;
+use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, interval, sleep_until};
+use tonic::transport::Channel;
+
+use super::cluster::Cluster;
+use super::failed::Failed;
+use super::load::{self, Buyer};
+
+const ROUNDS: usize = 10;
+/// Between two buyers, whatever became of those before: 500 a second.
+const ARRIVAL: Duration = Duration::from_millis(2);
+/// Buyers who come so long after the beginning of a step count for it.
+const FELT_FOR: Duration = Duration::from_secs(1);
+const LARGE_LEDGER_ORDERS: u64 = 1_000_000;
+const STARTS: usize = 5;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Nothing,
+    HandOver,
+    StopLeader,
+    StopFollower,
+    Start,
+}
+
+/// It is not told of a stop: it finds the port closed.
+struct Balancer {
+    nodes: Vec<(u64, Channel)>,
+    /// The node that has ended and is not ready again; 0: none.
+    away: AtomicU64,
+    is_over: AtomicBool,
+}
+
+impl Balancer {
+    /// When each buyer came, and how long they waited.
+    async fn sell(self: Arc<Self>) -> Result<Vec<(Instant, Duration)>, Failed> {
+        let (mut arrivals, mut buyers) = (interval(ARRIVAL), JoinSet::new());
+        while !self.is_over.load(Ordering::Relaxed) {
+            let (came, balancer, nth) = (arrivals.tick().await, self.clone(), buyers.len());
+            buyers.spawn(async move { balancer.place(nth).await.map(|()| (came, came.elapsed())) });
+        }
+        buyers.join_all().await.into_iter().collect()
+    }
+
+    /// No call that was sent is sent again.
+    async fn place(&self, nth: usize) -> Result<(), Failed> {
+        let in_turn = self.nodes.iter().cycle().skip(nth % self.nodes.len()).take(self.nodes.len());
+        for (node, channel) in in_turn {
+            if *node == self.away.load(Ordering::Relaxed) {
+                continue;
+            }
+            match Client::new(channel.clone()).place_order(Buyer::order()).await {
+                Ok(_) => return Ok(()),
+                Err(status) if load::was_never_sent(&status) => {}
+                Err(status) => return Err(Failed::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
+            }
+        }
+        Err(Failed::Call { what: "an order", cause: "no node took it".to_owned() })
+    }
+}
+
+/// # Errors
+/// A call failed.
+pub async fn rolling(cluster: &mut Cluster) -> Result<(), Failed> {
+    let nodes = cluster.nodes().map(|node| (node, load::lazy_channel(&cluster.client_address(node)))).collect();
+    let balancer = Arc::new(Balancer { nodes, away: AtomicU64::new(0), is_over: AtomicBool::new(false) });
+    let selling = tokio::spawn(balancer.clone().sell());
+    let mut steps = Vec::new();
+    for _ in 0..ROUNDS {
+        steps.push((Step::Nothing, felt(async {}).await));
+        let mut leader = cluster.admin(cluster.leader().await);
+        let hand_over = async { leader.transfer_leader(TransferLeaderRequest::default()).await.expect("a hand-over") };
+        steps.push((Step::HandOver, felt(hand_over).await));
+        for node in cluster.nodes() {
+            let step = if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
+            let stop = async {
+                cluster.terminate(node).await;
+                balancer.away.store(node, Ordering::Relaxed);
+            };
+            steps.push((step, felt(stop).await));
+            let start = async {
+                cluster.restart(node).await;
+                cluster.until_ready(node).await;
+                balancer.away.store(0, Ordering::Relaxed);
+            };
+            steps.push((Step::Start, felt(start).await));
+        }
+    }
+    balancer.is_over.store(true, Ordering::Relaxed);
+    print_steps(&steps, &selling.await.expect("no panic")?);
+    Ok(())
+}
+
+async fn felt(step: impl Future) -> Range<Instant> {
+    let begun = Instant::now();
+    step.await;
+    sleep_until(begun + FELT_FOR).await;
+    begun..Instant::now()
+}
+
+fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)]) {
+    println!("{ROUNDS} rolling restarts, {} calls, none failed", buyers.len());
+    println!("{:34} {:>9} {:>9} {:>9}", "in the second after", "p50", "p99", "max");
+    for (what, wanted) in [
+        ("nothing", &[Step::Nothing][..]),
+        ("a hand-over", &[Step::HandOver]),
+        ("any step of a rolling restart", &[Step::StopLeader, Step::StopFollower, Step::Start]),
+        ("  SIGTERM of the leader", &[Step::StopLeader]),
+        ("  SIGTERM of a follower", &[Step::StopFollower]),
+        ("  a start", &[Step::Start]),
+    ] {
+        let counts = |came| steps.iter().any(|(step, felt)| wanted.contains(step) && felt.contains(came));
+        let mut waits: Vec<Duration> = buyers.iter().filter(|(came, _)| counts(came)).map(|(_, waited)| *waited).collect();
+        waits.sort_unstable();
+        let [p50, p99, max] =
+            [50, 99, 100].map(|percent| waits.get(waits.len().saturating_sub(1) * percent / 100).copied().unwrap_or_default());
+        println!("{what:34} {p50:>9.1?} {p99:>9.1?} {max:>9.1?}");
+    }
+    println!();
+}
+
+/// From the start of its process until it is ready and has answered a linearizable read of an order that it missed.
+///
+/// # Errors
+/// A call failed.
+pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> {
+    while sell_for_a_second(cluster).await? < LARGE_LEDGER_ORDERS {}
+    for (how, is_killed) in [("SIGTERM", false), ("kill -9", true)] {
+        let (mut took, mut orders) = (Vec::new(), 0);
+        for _ in 0..STARTS {
+            // So that each start finds write-ahead logs to read.
+            orders = sell_for_a_second(cluster).await?;
+            let node = cluster.leader().await;
+            if is_killed {
+                cluster.kill(node)
+            } else {
+                cluster.terminate(node).await
+            }
+            let (missed, leader) = (Buyer::order(), cluster.leader_other_than(node).await);
+            let read = GetOrderRequest { order_id: missed.order_id.clone(), ..GetOrderRequest::default() };
+            let [mut at_leader, mut at_node] =
+                [leader, node].map(|at| Client::new(load::lazy_channel(&cluster.client_address(at))));
+            at_leader.place_order(missed).await.map_err(|status| Failed::call("an order", &status))?;
+            let begun = Instant::now();
+            cluster.restart(node).await;
+            cluster.until_ready(node).await;
+            at_node.get_order(read).await.map_err(|status| Failed::call("a read", &status))?;
+            took.push(begun.elapsed());
+        }
+        took.sort_unstable();
+        println!(
+            "after {how} with up to {orders} orders a node serves in {:.2?} (median), {:.2?} at most",
+            took[STARTS / 2],
+            took[STARTS - 1]
+        );
+    }
+    Ok(())
+}
+
+/// Orders that are issued then, all in all.
+async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, Failed> {
+    let leader = cluster.leader().await;
+    load::batches(&load::channels(&cluster.client_address(leader), 1).await, 1, 1_000, Duration::from_secs(1)).await?;
+    Ok(cluster.status(leader).await.and_then(|status| status.totals).expect("it runs").orders_issued)
+}
