@@ -4,6 +4,8 @@
 //! where a torn record looks like one that was never synced (`src/storage/log.rs` of the system says so); and the write-ahead log of the
 //! ledger, which is not synced and may end anywhere. Everything else must be noticed when it is read. What is mended is only what was
 //! damaged: all that the node wrote meanwhile stays.
+//!
+//! And what a power cut does leave at the end of a journal: half a record ([`tear`]).
 
 use std::fs::{self, File};
 use std::io;
@@ -19,6 +21,9 @@ const TAIL_BYTES: u64 = 64 << 10;
 /// A file with less to damage is left alone.
 const DAMAGED_BYTES_MIN: u64 = 1 << 10;
 const TURNED_OVER: u8 = 0x01;
+/// Of a write-ahead log (RocksDB, `db/log_format.h`): no record goes beyond its block, and each begins with checksum (4), length (2), kind (1).
+const BLOCK_BYTES: usize = 32 << 10;
+const HEAD_BYTES: usize = 7;
 
 /// Damage to come, or done.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,6 +85,38 @@ impl Damage {
     }
 }
 
+/// Lets the newest write-ahead log of a database end in a record of which `choice` says how much is there. Nothing that it has is changed.
+///
+/// # Errors
+/// There is none, or it cannot be read or written.
+pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
+    let files = fs::read_dir(database)?.flatten().map(|entry| entry.path());
+    let newest = files.filter(|path| path.extension().is_some_and(|kind| kind == "log")).max().context("no write-ahead log")?;
+    let (journal, file) = (fs::read(&newest)?, File::options().write(true).open(&newest)?);
+    file.write_all_at(&torn_end(&journal, choice), journal.len() as u64)?;
+    Ok(file.sync_all()?)
+}
+
+/// What goes behind it; nothing if it is torn already.
+fn torn_end(journal: &[u8], choice: u32) -> Vec<u8> {
+    let block = &journal[journal.len() / BLOCK_BYTES * BLOCK_BYTES..];
+    let mut whole = 0;
+    while let Some(head) = block.get(whole..whole + HEAD_BYTES) {
+        whole += HEAD_BYTES + usize::from(u16::from_le_bytes([head[4], head[5]]));
+    }
+    if whole != block.len() {
+        return Vec::new();
+    }
+    let left = BLOCK_BYTES - whole;
+    // Where no head fits, the block is filled up.
+    let (filler, bytes) = if left < HEAD_BYTES { (left, BLOCK_BYTES) } else { (0, left) };
+    let [low, high, ..] = (bytes - HEAD_BYTES).to_le_bytes();
+    let mut record = vec![0x5a; bytes];
+    record[4..HEAD_BYTES].copy_from_slice(&[low, high, 1]);
+    record.truncate(1 + choice as usize % (bytes - 1));
+    [vec![0; filler], record].concat()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -90,6 +127,17 @@ mod tests {
             fs::write(folder.path().join(name), vec![7; *bytes]).unwrap();
         }
         folder
+    }
+
+    #[test]
+    fn a_journal_is_torn_once_wherever_in_its_block_it_ends() {
+        for (left, choice) in [0, 3, 7, 8, 500].into_iter().flat_map(|left| [0, 6, 498, u32::MAX].map(|choice| (left, choice)))
+        {
+            let mut journal = vec![1; BLOCK_BYTES - left];
+            journal[4..6].copy_from_slice(&(BLOCK_BYTES - left - HEAD_BYTES).to_le_bytes()[..2]);
+            let end = torn_end(&journal, choice);
+            assert!(!end.is_empty() && torn_end(&[journal, end].concat(), choice).is_empty(), "{left} {choice}");
+        }
     }
 
     #[test]

@@ -21,8 +21,9 @@ pub const TIMES_SERVED_MAX: u32 = 10;
 /// What it serves is found out in this time, behind a beginning in which connections and caches warm up.
 pub const PACE_LASTS: Duration = Duration::from_secs(10);
 pub const PACE_BEGINS: Duration = Duration::from_secs(2);
-/// Buyers at once who find it out: of two thousand orders a second each takes a second.
-pub const PACE_BUYERS: u32 = 2_500;
+/// Buyers at once who find it out: of two thousand orders a second each takes half a second. Many more would be an overload
+/// themselves, and find too little.
+pub const PACE_BUYERS: u32 = 1_000;
 /// The protocol's own bound.
 pub const STAMPS_PER_ORDER_MAX: u32 = 10_000;
 pub const ACCOUNTS_MAX: u32 = 10_000_000;
@@ -134,6 +135,12 @@ pub const MACHINE_SYNC_BYTES: usize = 4096;
 /// A machine whose own disk takes longer than this for it cannot say that the system was late: as much as the tool itself may be
 /// late. A write of the system waits for two such syncs, its leader's and a follower's, and scenarios ask for 500 ms.
 pub const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
+/// The longest that a process lives in a crash loop: about what a start takes.
+pub const CRASH_LOOP_LIFE_MAX: Duration = Duration::from_millis(100);
+/// How long a slow disk works between two stalls: a few syncs.
+pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
+/// Until a leader that is drained has handed over: many tries.
+pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
 /// What a link may be slowed by: beyond the longest time-out of an election nothing is left of a cluster.
 pub const LINK_DELAY_MAX: Duration = Duration::from_secs(1);
 /// By how much a clock may be wrong.

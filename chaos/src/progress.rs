@@ -70,7 +70,7 @@ impl Progress {
         let start = Instant::now();
         let mut ticks = tokio::time::interval(std::time::Duration::from_secs(1));
         ticks.tick().await;
-        let mut issued_before = 0;
+        let mut issued_before = gauges.issued.load(Ordering::Relaxed);
         loop {
             ticks.tick().await;
             let issued = gauges.issued.load(Ordering::Relaxed);

@@ -3,7 +3,8 @@
 //!
 //! A node that finds its data damaged ends with an exit code of its own. Until it has read what is damaged it takes part as before, so it
 //! must have what it had: who votes by a shorter log, or has forgotten its vote, votes with damaged data. What it answered is held to
-//! everything else that is judged here: V2, V11 and V13 would name it.
+//! everything else that is judged here: V2, V11 and V13 would name it. A node that is started with what is another's ends, too, with
+//! the code for that.
 
 use std::ops::RangeInclusive;
 
@@ -28,13 +29,21 @@ pub(super) fn finding() -> Finding {
 #[must_use]
 pub fn damage_is_told(evidence: &Evidence) -> Finding {
     let mut finding = finding();
-    let damaged = damaged(evidence);
+    let (damaged, mistaken) = (times_of(evidence, Hurt::Damages), times_of(evidence, Hurt::StartsWrongly));
     for event in &evidence.processes {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
-        let fault = damaged.iter().find(|(_, node, times)| *node == event.node && times.contains(&event.at_ns));
         let node = event.node;
-        match (fault, code, signal) {
+        let is_then = |(_, hit, times): &&Damaged| *hit == node && times.contains(&event.at_ns);
+        if let Some((number, ..)) = mistaken.iter().find(is_then) {
+            if code != Some(UNUSABLE) {
+                finding.violated(&[], None, || {
+                    format!("fault {number}: node {node} was started with what is another's and did not end with {UNUSABLE}")
+                });
+            }
+            continue;
+        }
+        match (damaged.iter().find(is_then), code, signal) {
             (Some(_), Some(CORRUPT), _) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
                 finding.unsure(format!(
@@ -84,11 +93,11 @@ fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding
     }
 }
 
-/// Number of the fault, node, and from when to when its files were damaged.
+/// Number of the fault, node, and from when to when its files were damaged, or not its own.
 type Damaged = (u32, u16, RangeInclusive<u64>);
 
-fn damaged(evidence: &Evidence) -> Vec<Damaged> {
-    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == Hurt::Damages);
+fn times_of(evidence: &Evidence, hurt: Hurt) -> Vec<Damaged> {
+    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == hurt);
     let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
     let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
     begun
@@ -126,6 +135,15 @@ mod tests {
         let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
         assert_eq!(finding.checked, 1);
         (finding.violations, finding.inconclusive.len())
+    }
+
+    #[test]
+    fn who_is_started_with_what_is_anothers_refuses_it() {
+        for (code, signal, violations) in [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)] {
+            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
+            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, violations);
+        }
     }
 
     #[test]

@@ -79,7 +79,7 @@ pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
     let mut finding = finding().unsure_if_empty("node whose memory was seen");
     for (node, samples) in &evidence.footprints {
         finding.checked += samples.len() as u64;
-        if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes).max().filter(|most| *most > bytes_max) {
+        if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes_max).max().filter(|most| *most > bytes_max) {
             finding.violated(&[], None, || format!("node {node} had {} MiB resident, at most {}", most >> 20, bytes_max >> 20));
         }
     }
@@ -151,6 +151,7 @@ mod tests {
             let mut taken = Footprint {
                 pid: 7,
                 resident_bytes: 100 << 20,
+                resident_bytes_max: 100 << 20,
                 descriptors: 50,
                 log_bytes: 30 << 20,
                 ledger_bytes: 5_000 * at_ns,
@@ -168,7 +169,7 @@ mod tests {
     #[test]
     fn one_moment_above_the_bound_of_memory_is_too_much() {
         for (more_bytes, violations) in [(0, 0), (1, 1)] {
-            let mut evidence = run(|at, taken| taken.resident_bytes += more_bytes * u64::from(at == 5));
+            let mut evidence = run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
             evidence.facts.bounds.memory_bytes = Some(100 << 20);
             assert_eq!(memory_is_bounded(&evidence).unwrap().violations, violations);
         }

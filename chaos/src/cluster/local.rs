@@ -52,6 +52,25 @@ impl Local {
     }
 
     pub(super) fn start(&self, life: &Life, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
+        tokio::spawn(self.begin(life, environment, arguments)?);
+        Ok(())
+    }
+
+    /// It is meant to end, however soon.
+    pub(super) fn start_to_end(&self, life: &Life, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
+        let ends = self.begin(life, environment, arguments)?;
+        life.tell_to_end(true);
+        tokio::spawn(ends);
+        Ok(())
+    }
+
+    /// Returns what waits for its end.
+    fn begin(
+        &self,
+        life: &Life,
+        environment: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
         let mut command = self.binaries.node_command();
         command
             .envs(environment.iter().copied())
@@ -75,8 +94,7 @@ impl Local {
             group.take_in(pid)?;
         }
         life.has_begun(pid)?;
-        tokio::spawn(wait_for_end(child, life.clone(), self.journal.clone(), undo));
-        Ok(())
+        Ok(wait_for_end(child, life.clone(), self.journal.clone(), undo))
     }
 }
 

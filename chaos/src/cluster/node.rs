@@ -164,9 +164,16 @@ impl Node {
     /// As of [`Self::start`].
     pub fn start_armed(&self, point: CrashPoint) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "node {} runs already", self.id());
-        self.local()?.start(&self.life, &[(CRASH_POINT, point.name())], &[])?;
-        self.will_end();
-        Ok(())
+        self.local()?.start_to_end(&self.life, &[(CRASH_POINT, point.name())], &[])
+    }
+
+    /// With a `section.key=value` that it must refuse by ending.
+    ///
+    /// # Errors
+    /// As of [`Self::start`].
+    pub fn start_wrongly(&self, setting: &str) -> anyhow::Result<()> {
+        ensure!(!self.is_running(), "node {} runs already", self.id());
+        self.local()?.start_to_end(&self.life, &[], &["--set", setting])
     }
 
     /// # Errors

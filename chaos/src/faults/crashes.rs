@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 use tokio::time::{Instant, sleep};
 
-use super::{LOOK_PAUSE, Strike, Target, until};
+use super::{LOOK_PAUSE, Strike, Target, kill, until};
 use crate::cluster::{Exit, Node, NotThere};
 use crate::history::FaultStage;
 use crate::limits;
@@ -122,6 +124,31 @@ impl Strike<'_> {
         Ok(has_landed)
     }
 
+    /// Landed: a process was killed that had not answered yet, as it read its logs or wrote them anew.
+    pub(super) async fn crash_loop(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        if !kill(node).await? {
+            return Ok(false);
+        }
+        self.note(FaultStage::Injected, target)?;
+        let mut dice = ChaCha8Rng::seed_from_u64(self.fault.choice.into());
+        let (end, mut has_landed) = (Instant::now() + self.fault.lasts(), false);
+        while Instant::now() < end {
+            node.start().await?;
+            let is_starting = node.wait_ready(dice.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();
+            ensure!(
+                kill(node).await?,
+                NotThere(format!("fault {}: node {} ended as it started", self.fault.number, target.node))
+            );
+            if is_starting && !std::mem::replace(&mut has_landed, true) {
+                self.note(FaultStage::Effective, target)?;
+            }
+        }
+        node.start().await?;
+        self.until_there(target).await?;
+        Ok(has_landed)
+    }
+
     /// A hand-over takes some milliseconds, of which the call takes the first to get there.
     fn within_a_handover(&self) -> Duration {
         const UNDER_WAY_US: u32 = 1_000;
@@ -149,8 +176,7 @@ async fn aborts(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Res
         }
     }
     // It may have come by in this moment.
-    let _ended = node.kill().await?;
-    node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", node.id()))?;
+    kill(node).await?;
     Ok(false)
 }
 

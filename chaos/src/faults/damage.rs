@@ -1,14 +1,15 @@
-//! What a disk that turns bits over does to a node: it must notice, say so with its own exit code, and end.
+//! What a disk that turns bits over does to a node: it must notice, say so with its own exit code, and end. A last write that is
+//! half there is no damage: nobody was told of it, and the node must go on.
 
 use std::path::PathBuf;
 
 use anyhow::Context;
 use tokio::time::sleep;
 
-use super::{Strike, Target};
+use super::{Strike, Target, kill};
 use crate::cluster::{Exit, Node};
 use crate::collect;
-use crate::damage::Damage;
+use crate::damage::{Damage, tear};
 use crate::history::FaultStage;
 use crate::limits;
 use crate::scenario::FaultKind;
@@ -23,10 +24,9 @@ impl Strike<'_> {
         let mut has_landed = false;
         for target in targets {
             let node = self.cluster.node(target.node);
-            if !node.kill().await? {
+            if !kill(node).await? {
                 continue;
             }
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
             let (database, wal_is_synced) = self.database(node)?;
             let Some(damage) = Damage::draw(&database, wal_is_synced, self.fault.choice)? else {
                 node.start().await?;
@@ -52,6 +52,20 @@ impl Strike<'_> {
             self.until_there(*target).await?;
         }
         Ok(has_landed)
+    }
+
+    pub(super) async fn tear_log(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        if !kill(node).await? {
+            return Ok(false);
+        }
+        self.note(FaultStage::Injected, target)?;
+        tear(&node.data()?.join("log"), self.fault.choice)?;
+        self.note(FaultStage::Effective, target)?;
+        sleep(self.fault.lasts()).await;
+        node.start().await?;
+        self.until_there(target).await?;
+        Ok(true)
     }
 
     /// And whether its write-ahead log is synced.

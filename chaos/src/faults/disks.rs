@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use tokio::time::sleep;
+use tokio::task::block_in_place;
+use tokio::time::{Instant, sleep};
 
-use super::{Strike, Target, until};
+use super::{Strike, Target, kill, until};
 use crate::cluster::{Exit, Node};
 use crate::disk::Disk;
 use crate::history::{FaultStage, NodeRole, wire};
@@ -63,6 +64,23 @@ impl Strike<'_> {
         Ok(true)
     }
 
+    /// Nearly every write waits for the end of a stall.
+    pub(super) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
+        let delay = self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
+        let ((_, disk), end) = (self.disk_of(target)?, Instant::now() + self.fault.lasts());
+        self.note(FaultStage::Injected, target)?;
+        // A freeze that fails ends the run.
+        self.note(FaultStage::Effective, target)?;
+        while Instant::now() < end {
+            block_in_place(|| disk.freeze(delay))?;
+            sleep(delay).await;
+            block_in_place(|| disk.thaw())?;
+            sleep(limits::SLOW_DISK_WORKS_FOR).await;
+        }
+        self.until_there(target).await?;
+        Ok(true)
+    }
+
     /// A node must notice, and end by itself.
     pub(super) async fn fail_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         for target in targets {
@@ -81,8 +99,7 @@ impl Strike<'_> {
                 continue;
             }
             problems.push(self.ended_otherwise(*target, exit));
-            let _ended = node.kill().await?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
+            kill(node).await?;
         }
         self.start_on_what_is_kept(targets).await?;
         Ok(has_landed)

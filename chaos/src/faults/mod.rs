@@ -17,6 +17,7 @@ mod disks;
 mod limited;
 mod lost_disks;
 mod margin;
+mod operators;
 pub mod plan;
 mod schedule;
 mod target;
@@ -129,6 +130,11 @@ impl Strike<'_> {
             Hurt::Crashes => self.crash(targets, problems).await,
             Hurt::InterruptsInstalls => self.interrupt_install(targets).await,
             Hurt::EndsHandovers => self.kill_in_handover(targets).await,
+            Hurt::SlowsDisks => self.slow_disk(only(targets)?).await,
+            Hurt::TearsLogs => self.tear_log(only(targets)?).await,
+            Hurt::EndsStarts => self.crash_loop(only(targets)?).await,
+            Hurt::Drains => self.drain(only(targets)?, problems).await,
+            Hurt::StartsWrongly => self.start_wrongly(only(targets)?).await,
             Hurt::WrongsClocks => self.wrong_clocks(targets).await,
             Hurt::LimitsCpu => self.limit_cpu(targets).await,
             Hurt::LimitsMemory => self.limit_memory(targets, problems).await,
@@ -240,6 +246,18 @@ impl Strike<'_> {
     }
 }
 
+fn only(targets: &[Target]) -> anyhow::Result<Target> {
+    let [target] = targets.try_into().context("this kind of fault hits one node")?;
+    Ok(target)
+}
+
+/// SIGKILL; the process is gone when it returns. False: it had ended by itself.
+async fn kill(node: &Node) -> anyhow::Result<bool> {
+    let was_there = node.kill().await?;
+    node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", node.id()))?;
+    Ok(was_there)
+}
+
 /// Looks until it is so, or `deadline` is over: whether it is.
 async fn until<F: Future<Output = bool>>(deadline: Duration, is_so: impl Fn() -> F) -> bool {
     let end = Instant::now() + deadline;
@@ -268,8 +286,7 @@ async fn wait_gone(node: &Node, kind: FaultKind) -> anyhow::Result<Gone> {
         return Ok(Gone { by_fault: true, problem });
     }
     // It may have ended in this moment.
-    let _ended = node.kill().await?;
-    ensure!(node.wait_down(limits::KILL_DEADLINE).await.is_some(), "node {id} outlived SIGKILL");
+    kill(node).await?;
     let waited_s = limits::STOP_DEADLINE.as_secs();
     let problem = format!("node {id} did not end within {waited_s} s of its signal and was killed");
     Ok(Gone { by_fault: false, problem: Some(problem) })

@@ -128,6 +128,8 @@ pub struct Footprint {
     /// Of the process that has the memory and the descriptors.
     pub pid: u32,
     pub resident_bytes: u64,
+    /// At any time since its start.
+    pub resident_bytes_max: u64,
     pub descriptors: u64,
     /// On the disk.
     pub log_bytes: u64,

@@ -95,7 +95,7 @@ coded_struct! {
     PaymentList { states, gateway, recorded, page_size, page_token, after, as_of }
     Period { from_ms, until_ms }
     MachineSync { at_ns, took_ns }
-    Footprint { pid, resident_bytes, descriptors, log_bytes, ledger_bytes }
+    Footprint { pid, resident_bytes, resident_bytes_max, descriptors, log_bytes, ledger_bytes }
     FaultEvent { at_ns, fault, stage, kind, node, role, term }
     ProcessEvent { at_ns, node, step }
     ProviderEvent { at_ns, payment, order, amount_idr, step }
@@ -218,7 +218,8 @@ mod tests {
         records.push(Record::Status(Box::new(status)));
         records.push(Record::Process(ProcessEvent { at_ns: u64::MAX, node: 3, step: exited }));
         records.push(Record::MachineSync(MachineSync { at_ns: 7, took_ns: 250_000 }));
-        let taken = Footprint { pid: 1, resident_bytes: 2, descriptors: 3, log_bytes: 4, ledger_bytes: 5 };
+        let taken =
+            Footprint { pid: 1, resident_bytes: 2, resident_bytes_max: 6, descriptors: 3, log_bytes: 4, ledger_bytes: 5 };
         records.push(Record::Footprint { at_ns: 8, node: 2, taken });
         records.push(Record::Return(Return { op: OpId(9), at_ns: 5, outcome: a_page_of_refunds() }));
         for record in records {

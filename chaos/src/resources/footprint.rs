@@ -12,12 +12,15 @@ use crate::history::Footprint;
 #[must_use]
 pub fn of(pid: u32, data: &Path) -> Option<Footprint> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-    let resident_kib: u64 = resident.split_whitespace().next()?.parse().ok()?;
+    let bytes = |name| {
+        let kib: u64 = status.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()?;
+        Some(kib << 10)
+    };
     let log_bytes = bytes_below(&data.join("log"));
     Some(Footprint {
         pid,
-        resident_bytes: resident_kib << 10,
+        resident_bytes: bytes("VmRSS:")?,
+        resident_bytes_max: bytes("VmHWM:")?,
         descriptors: descriptors::numbers(pid).ok()?.len() as u64,
         log_bytes,
         ledger_bytes: bytes_below(data).saturating_sub(log_bytes),

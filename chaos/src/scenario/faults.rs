@@ -32,7 +32,15 @@ impl Faults {
     #[must_use]
     pub fn need_disks(&self) -> bool {
         let is_of_disks = |hurt| {
-            matches!(hurt, Hurt::CutsPower | Hurt::StallsDisks | Hurt::FailsDisks | Hurt::FillsDisks | Hurt::LowersDisks)
+            matches!(
+                hurt,
+                Hurt::CutsPower
+                    | Hurt::StallsDisks
+                    | Hurt::SlowsDisks
+                    | Hurt::FailsDisks
+                    | Hurt::FillsDisks
+                    | Hurt::LowersDisks
+            )
         };
         self.kinds().any(|kind| is_of_disks(kind.hurt()))
     }

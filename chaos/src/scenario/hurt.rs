@@ -45,6 +45,16 @@ pub enum Hurt {
     LimitsMemory,
     /// Processes may open no more files and connections, and may end by it; they are started when they may again.
     LimitsDescriptors,
+    /// Disks stand still and go on by turns.
+    SlowsDisks,
+    /// Processes end, and are started on a log whose last write is half there.
+    TearsLogs,
+    /// Processes end while they start, again and again, and are then left alone.
+    EndsStarts,
+    /// Nodes are drained, and undrained.
+    Drains,
+    /// Processes are started with what is another's, and with their own after they have refused.
+    StartsWrongly,
 }
 
 /// By what means it hurts. Of one means, what undoes one fault would undo another that is still on.
@@ -73,6 +83,11 @@ impl Hurt {
             | Self::Crashes
             | Self::InterruptsInstalls
             | Self::EndsHandovers
+            | Self::SlowsDisks
+            | Self::TearsLogs
+            | Self::EndsStarts
+            | Self::Drains
+            | Self::StartsWrongly
             | Self::LimitsMemory
             | Self::LimitsDescriptors => Means::Processes,
             Self::LimitsCpu => Means::Processors,

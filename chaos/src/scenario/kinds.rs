@@ -4,253 +4,151 @@ use serde::{Deserialize, Serialize};
 
 use super::Hurt;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum FaultKind {
+/// One row a kind: its name in scenarios, its [`Hurt`], the role of its target, and the nodes that it needs.
+macro_rules! kinds {
+    ($( $(#[$doc:meta])* $kind:ident $name:literal $hurt:ident $role:literal $nodes_min:literal; )*) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+        pub enum FaultKind {
+            $( $(#[$doc])* #[serde(rename = $name)] $kind, )*
+        }
+
+        impl FaultKind {
+            pub const ALL: [Self; [$( $name ),*].len()] = [$( Self::$kind ),*];
+
+            #[must_use]
+            pub const fn name(self) -> &'static str {
+                match self { $( Self::$kind => $name, )* }
+            }
+
+            #[must_use]
+            pub const fn hurt(self) -> Hurt {
+                match self { $( Self::$kind => Hurt::$hurt, )* }
+            }
+
+            /// The role that the target must have for the fault to count; empty: any.
+            #[must_use]
+            pub const fn role(self) -> &'static str {
+                match self { $( Self::$kind => $role, )* }
+            }
+
+            /// Nodes that it needs at least. Of two, neither has a majority without the other, and one clock is half of all. Of three, a
+            /// minority is one, which other kinds hit. Of four, a ring of majorities is all but a mesh.
+            #[must_use]
+            pub const fn nodes_min(self) -> u16 {
+                match self { $( Self::$kind => $nodes_min, )* }
+            }
+        }
+    };
+}
+
+kinds! {
     /// SIGKILL to the node that leads when the fault fires.
-    KillLeader,
+    KillLeader "kill-leader" Ends "leader" 1;
     /// SIGKILL to one node that follows.
-    KillFollower,
+    KillFollower "kill-follower" Ends "follower" 2;
     /// SIGKILL at once to as many nodes as the others can do without.
-    KillMinority,
+    KillMinority "kill-minority" Ends "" 5;
     /// SIGKILL at once to so many that the others can decide nothing.
-    KillMajority,
+    KillMajority "kill-majority" Ends "" 3;
     /// SIGKILL to all nodes at once.
-    KillAll,
+    KillAll "kill-all" Ends "" 1;
     /// SIGTERM to the leader: an orderly stop, which must hand over and exit with 0.
-    StopLeader,
+    StopLeader "stop-leader" Ends "leader" 1;
     /// SIGTERM to one node that follows, which must exit with 0.
-    StopFollower,
+    StopFollower "stop-follower" Ends "follower" 2;
     /// SIGSTOP to the leader, and SIGCONT after: it takes itself for the leader until it hears better.
-    PauseLeader,
-    PauseFollower,
+    PauseLeader "pause-leader" Pauses "leader" 1;
+    PauseFollower "pause-follower" Pauses "follower" 2;
     /// Nothing passes between the leader and its peers; it still hears its clients.
-    IsolateLeader,
-    IsolateFollower,
+    IsolateLeader "isolate-leader" Cuts "leader" 3;
+    IsolateFollower "isolate-follower" Cuts "follower" 3;
     /// Nothing passes between as many nodes as the others can do without, and the others; within each half all is well.
-    IsolateMinority,
+    IsolateMinority "isolate-minority" Cuts "" 5;
     /// What the leader sends to its peers is not heard; what they send is.
-    MuteLeader,
+    MuteLeader "mute-leader" Cuts "leader" 3;
     /// What its peers send to the leader is not heard; what it sends is.
-    DeafenLeader,
+    DeafenLeader "deafen-leader" Cuts "leader" 3;
     /// One node hears all others, which are in two halves that do not hear each other.
-    Bridge,
+    Bridge "bridge" Cuts "" 3;
     /// Each node hears a majority, and no two the same one.
-    MajoritiesRing,
+    MajoritiesRing "majorities-ring" Cuts "" 5;
     /// A follower is cut off and joined again, over and over.
-    FlapFollower,
+    FlapFollower "flap-follower" Cuts "follower" 3;
     /// Connections between the leader and its peers are reset, those that there are and those that they make anew.
-    ResetLeader,
+    ResetLeader "reset-leader" Resets "leader" 3;
     /// What the leader and its peers send each other comes later.
-    SlowLeader,
+    SlowLeader "slow-leader" Slows "leader" 3;
     /// Between all nodes packets are lost, and others overtaken or doubled.
-    LossyLinks,
+    LossyLinks "lossy-links" LosesPackets "" 3;
     /// Between all nodes bytes are changed on their way, and what has them is thrown away by its receiver.
-    CorruptLinks,
+    CorruptLinks "corrupt-links" CorruptsPackets "" 3;
     /// The leader ends, and its disk forgets what was not synced.
-    PowerCutLeader,
-    PowerCutFollower,
+    PowerCutLeader "power-cut-leader" CutsPower "leader" 1;
+    PowerCutFollower "power-cut-follower" CutsPower "follower" 2;
     /// The same, of all nodes at once.
-    PowerCutAll,
+    PowerCutAll "power-cut-all" CutsPower "" 1;
     /// Nothing that the leader writes reaches its disk, and it waits; it still hears everybody.
-    StallDiskLeader,
-    StallDiskFollower,
+    StallDiskLeader "stall-disk-leader" StallsDisks "leader" 3;
+    StallDiskFollower "stall-disk-follower" StallsDisks "follower" 2;
     /// Every access of the leader to its disk fails: it must end by itself, with the exit code that says so.
-    FailDiskLeader,
-    FailDiskFollower,
+    FailDiskLeader "fail-disk-leader" FailsDisks "leader" 1;
+    FailDiskFollower "fail-disk-follower" FailsDisks "follower" 2;
     /// Nothing is left of the leader's disk: it lives on what it took before, or ends by itself with the exit code that says so.
-    FillDiskLeader,
-    FillDiskFollower,
+    FillDiskLeader "fill-disk-leader" FillsDisks "leader" 1;
+    FillDiskFollower "fill-disk-follower" FillsDisks "follower" 2;
     /// The leader's disk has less room than its floor: it must hand over.
-    LowDiskLeader,
+    LowDiskLeader "low-disk-leader" LowersDisks "leader" 3;
     /// All disks have less room than their floor: new orders must be refused, and money be taken.
-    LowDiskAll,
+    LowDiskAll "low-disk-all" LowersDisks "" 1;
     /// The leader's clock jumps ahead by `offset`, and back.
-    ClockAheadLeader,
+    ClockAheadLeader "clock-ahead-leader" WrongsClocks "leader" 3;
     /// The leader's clock jumps back by `offset`, and ahead again.
-    ClockBehindLeader,
+    ClockBehindLeader "clock-behind-leader" WrongsClocks "leader" 3;
     /// The leader's clock is right and `offset` ahead in turn.
-    ClockStrobeLeader,
+    ClockStrobeLeader "clock-strobe-leader" WrongsClocks "leader" 3;
     /// The leader's clock runs so fast that it gains `offset` while it lasts.
-    ClockFastLeader,
+    ClockFastLeader "clock-fast-leader" WrongsClocks "leader" 3;
     /// A follower is killed, and its log has other bits when it is back.
-    FlipLogFollower,
+    FlipLogFollower "flip-log-follower" Damages "follower" 3;
     /// A follower is killed, and its ledger has other bits when it is back.
-    FlipLedgerFollower,
+    FlipLedgerFollower "flip-ledger-follower" Damages "follower" 3;
     /// A follower is killed, and its disk is empty: it is nobody when it is started, and comes back as a new member, by a token.
-    LoseDiskFollower,
+    LoseDiskFollower "lose-disk-follower" LosesDisks "follower" 3;
     /// The leader's process ends at `point` of its work.
-    CrashLeader,
-    CrashFollower,
+    CrashLeader "crash-leader" Crashes "leader" 1;
+    CrashFollower "crash-follower" Crashes "follower" 2;
     /// A follower is away until only a snapshot helps it, and ends at three steps of taking it over.
-    CrashInstallFollower,
+    CrashInstallFollower "crash-install-follower" InterruptsInstalls "follower" 3;
     /// SIGKILL to a leader that is handing its office over.
-    KillHandover,
+    KillHandover "kill-handover" EndsHandovers "leader" 2;
     /// The leader is given `limit` of a processor, whatever it wants to do.
-    LimitCpuLeader,
-    LimitCpuFollower,
+    LimitCpuLeader "limit-cpu-leader" LimitsCpu "leader" 3;
+    LimitCpuFollower "limit-cpu-follower" LimitsCpu "follower" 2;
     /// The leader may have `limit` of memory: the kernel takes back what it can, and kills a process that wants more.
-    LimitMemoryLeader,
-    LimitMemoryFollower,
+    LimitMemoryLeader "limit-memory-leader" LimitsMemory "leader" 1;
+    LimitMemoryFollower "limit-memory-follower" LimitsMemory "follower" 2;
     /// The leader may open `limit` descriptors more than it has, which somebody else takes by calling it.
-    LimitDescriptorsLeader,
-    LimitDescriptorsFollower,
+    LimitDescriptorsLeader "limit-descriptors-leader" LimitsDescriptors "leader" 1;
+    LimitDescriptorsFollower "limit-descriptors-follower" LimitsDescriptors "follower" 2;
+    /// The leader's disk stands still for `delay`, again and again, with a moment in between.
+    SlowDiskLeader "slow-disk-leader" SlowsDisks "leader" 1;
+    /// A follower is killed, and its log ends in half a record when it is back.
+    TearLogFollower "tear-log-follower" TearsLogs "follower" 2;
+    /// The leader is killed, and again at drawn moments of each new start, for as long as it lasts.
+    CrashLoopLeader "crash-loop-leader" EndsStarts "leader" 1;
+    /// The leader is drained, and must hand over; then that is taken back.
+    DrainLeader "drain-leader" Drains "leader" 2;
+    /// A follower is started under the id of another node, and must refuse.
+    WrongIdFollower "wrong-id-follower" StartsWrongly "follower" 3;
+    /// A follower is started on the data directory of another node that runs, and must find it locked.
+    WrongDiskFollower "wrong-disk-follower" StartsWrongly "follower" 3;
 }
 
 impl FaultKind {
-    pub const ALL: [Self; 49] = [
-        Self::KillLeader,
-        Self::KillFollower,
-        Self::KillMinority,
-        Self::KillMajority,
-        Self::KillAll,
-        Self::StopLeader,
-        Self::StopFollower,
-        Self::PauseLeader,
-        Self::PauseFollower,
-        Self::IsolateLeader,
-        Self::IsolateFollower,
-        Self::IsolateMinority,
-        Self::MuteLeader,
-        Self::DeafenLeader,
-        Self::Bridge,
-        Self::MajoritiesRing,
-        Self::FlapFollower,
-        Self::ResetLeader,
-        Self::SlowLeader,
-        Self::LossyLinks,
-        Self::CorruptLinks,
-        Self::PowerCutLeader,
-        Self::PowerCutFollower,
-        Self::PowerCutAll,
-        Self::StallDiskLeader,
-        Self::StallDiskFollower,
-        Self::FailDiskLeader,
-        Self::FailDiskFollower,
-        Self::FillDiskLeader,
-        Self::FillDiskFollower,
-        Self::LowDiskLeader,
-        Self::LowDiskAll,
-        Self::ClockAheadLeader,
-        Self::ClockBehindLeader,
-        Self::ClockStrobeLeader,
-        Self::ClockFastLeader,
-        Self::FlipLogFollower,
-        Self::FlipLedgerFollower,
-        Self::LoseDiskFollower,
-        Self::CrashLeader,
-        Self::CrashFollower,
-        Self::CrashInstallFollower,
-        Self::KillHandover,
-        Self::LimitCpuLeader,
-        Self::LimitCpuFollower,
-        Self::LimitMemoryLeader,
-        Self::LimitMemoryFollower,
-        Self::LimitDescriptorsLeader,
-        Self::LimitDescriptorsFollower,
-    ];
-
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::KillLeader => "kill-leader",
-            Self::KillFollower => "kill-follower",
-            Self::KillMinority => "kill-minority",
-            Self::KillMajority => "kill-majority",
-            Self::KillAll => "kill-all",
-            Self::StopLeader => "stop-leader",
-            Self::StopFollower => "stop-follower",
-            Self::PauseLeader => "pause-leader",
-            Self::PauseFollower => "pause-follower",
-            Self::IsolateLeader => "isolate-leader",
-            Self::IsolateFollower => "isolate-follower",
-            Self::IsolateMinority => "isolate-minority",
-            Self::MuteLeader => "mute-leader",
-            Self::DeafenLeader => "deafen-leader",
-            Self::Bridge => "bridge",
-            Self::MajoritiesRing => "majorities-ring",
-            Self::FlapFollower => "flap-follower",
-            Self::ResetLeader => "reset-leader",
-            Self::SlowLeader => "slow-leader",
-            Self::LossyLinks => "lossy-links",
-            Self::CorruptLinks => "corrupt-links",
-            Self::PowerCutLeader => "power-cut-leader",
-            Self::PowerCutFollower => "power-cut-follower",
-            Self::PowerCutAll => "power-cut-all",
-            Self::StallDiskLeader => "stall-disk-leader",
-            Self::StallDiskFollower => "stall-disk-follower",
-            Self::FailDiskLeader => "fail-disk-leader",
-            Self::FailDiskFollower => "fail-disk-follower",
-            Self::FillDiskLeader => "fill-disk-leader",
-            Self::FillDiskFollower => "fill-disk-follower",
-            Self::LowDiskLeader => "low-disk-leader",
-            Self::LowDiskAll => "low-disk-all",
-            Self::ClockAheadLeader => "clock-ahead-leader",
-            Self::ClockBehindLeader => "clock-behind-leader",
-            Self::ClockStrobeLeader => "clock-strobe-leader",
-            Self::ClockFastLeader => "clock-fast-leader",
-            Self::FlipLogFollower => "flip-log-follower",
-            Self::FlipLedgerFollower => "flip-ledger-follower",
-            Self::LoseDiskFollower => "lose-disk-follower",
-            Self::CrashLeader => "crash-leader",
-            Self::CrashFollower => "crash-follower",
-            Self::CrashInstallFollower => "crash-install-follower",
-            Self::KillHandover => "kill-handover",
-            Self::LimitCpuLeader => "limit-cpu-leader",
-            Self::LimitCpuFollower => "limit-cpu-follower",
-            Self::LimitMemoryLeader => "limit-memory-leader",
-            Self::LimitMemoryFollower => "limit-memory-follower",
-            Self::LimitDescriptorsLeader => "limit-descriptors-leader",
-            Self::LimitDescriptorsFollower => "limit-descriptors-follower",
-        }
-    }
-
     /// `None`: a kind of another version of this tool.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
-    }
-
-    #[must_use]
-    pub const fn hurt(self) -> Hurt {
-        match self {
-            Self::KillLeader
-            | Self::KillFollower
-            | Self::KillMinority
-            | Self::KillMajority
-            | Self::KillAll
-            | Self::StopLeader
-            | Self::StopFollower => Hurt::Ends,
-            Self::PauseLeader | Self::PauseFollower => Hurt::Pauses,
-            Self::IsolateLeader
-            | Self::IsolateFollower
-            | Self::IsolateMinority
-            | Self::MuteLeader
-            | Self::DeafenLeader
-            | Self::Bridge
-            | Self::MajoritiesRing
-            | Self::FlapFollower => Hurt::Cuts,
-            Self::ResetLeader => Hurt::Resets,
-            Self::SlowLeader => Hurt::Slows,
-            Self::LossyLinks => Hurt::LosesPackets,
-            Self::CorruptLinks => Hurt::CorruptsPackets,
-            Self::PowerCutLeader | Self::PowerCutFollower | Self::PowerCutAll => Hurt::CutsPower,
-            Self::StallDiskLeader | Self::StallDiskFollower => Hurt::StallsDisks,
-            Self::FailDiskLeader | Self::FailDiskFollower => Hurt::FailsDisks,
-            Self::FillDiskLeader | Self::FillDiskFollower => Hurt::FillsDisks,
-            Self::LowDiskLeader | Self::LowDiskAll => Hurt::LowersDisks,
-            Self::ClockAheadLeader | Self::ClockBehindLeader | Self::ClockStrobeLeader | Self::ClockFastLeader => {
-                Hurt::WrongsClocks
-            }
-            Self::FlipLogFollower | Self::FlipLedgerFollower => Hurt::Damages,
-            Self::LoseDiskFollower => Hurt::LosesDisks,
-            Self::CrashLeader | Self::CrashFollower => Hurt::Crashes,
-            Self::CrashInstallFollower => Hurt::InterruptsInstalls,
-            Self::KillHandover => Hurt::EndsHandovers,
-            Self::LimitCpuLeader | Self::LimitCpuFollower => Hurt::LimitsCpu,
-            Self::LimitMemoryLeader | Self::LimitMemoryFollower => Hurt::LimitsMemory,
-            Self::LimitDescriptorsLeader | Self::LimitDescriptorsFollower => Hurt::LimitsDescriptors,
-        }
     }
 
     /// Its processes end, and are healthy again from their first answer on.
@@ -265,6 +163,9 @@ impl FaultKind {
                 | Hurt::Crashes
                 | Hurt::InterruptsInstalls
                 | Hurt::EndsHandovers
+                | Hurt::TearsLogs
+                | Hurt::EndsStarts
+                | Hurt::StartsWrongly
         )
     }
 
@@ -279,7 +180,11 @@ impl FaultKind {
     pub const fn takes_away(self) -> bool {
         let is_of_links =
             matches!(self, Self::Bridge | Self::MajoritiesRing | Self::SlowLeader | Self::LossyLinks | Self::CorruptLinks);
-        !is_of_links && !matches!(self.hurt(), Hurt::WrongsClocks | Hurt::LimitsCpu | Hurt::LowersDisks)
+        !is_of_links
+            && !matches!(
+                self.hurt(),
+                Hurt::WrongsClocks | Hurt::LimitsCpu | Hurt::LowersDisks | Hurt::SlowsDisks | Hurt::Drains
+            )
     }
 
     /// Whether the nodes that it does not take away have a majority that hears each other whoever else is gone.
@@ -311,117 +216,5 @@ impl FaultKind {
     #[must_use]
     pub const fn nodes_left(self, nodes: u16) -> u16 {
         if self.takes_away() { nodes - self.nodes_hit(nodes) } else { nodes }
-    }
-
-    /// Nodes that it needs at least.
-    #[must_use]
-    pub const fn nodes_min(self) -> u16 {
-        match self {
-            Self::KillLeader
-            | Self::KillAll
-            | Self::StopLeader
-            | Self::PauseLeader
-            | Self::PowerCutLeader
-            | Self::PowerCutAll
-            | Self::FailDiskLeader
-            | Self::FillDiskLeader
-            | Self::LowDiskAll
-            | Self::CrashLeader
-            | Self::LimitMemoryLeader
-            | Self::LimitDescriptorsLeader => 1,
-            Self::KillFollower
-            | Self::StopFollower
-            | Self::PauseFollower
-            | Self::PowerCutFollower
-            | Self::StallDiskFollower
-            | Self::FailDiskFollower
-            | Self::FillDiskFollower
-            | Self::CrashFollower
-            | Self::KillHandover
-            | Self::LimitCpuFollower
-            | Self::LimitMemoryFollower
-            | Self::LimitDescriptorsFollower => 2,
-            // Of two, neither half has a majority, nor has one without the other, and one clock is half of all. Of four, a ring of majorities is all but a mesh.
-            Self::IsolateLeader
-            | Self::IsolateFollower
-            | Self::KillMajority
-            | Self::MuteLeader
-            | Self::DeafenLeader
-            | Self::FlapFollower
-            | Self::ResetLeader
-            | Self::SlowLeader
-            | Self::LossyLinks
-            | Self::CorruptLinks
-            | Self::StallDiskLeader
-            | Self::LowDiskLeader
-            | Self::ClockAheadLeader
-            | Self::ClockBehindLeader
-            | Self::ClockStrobeLeader
-            | Self::ClockFastLeader
-            | Self::FlipLogFollower
-            | Self::FlipLedgerFollower
-            | Self::LoseDiskFollower
-            | Self::CrashInstallFollower
-            | Self::LimitCpuLeader
-            | Self::Bridge => 3,
-            // Of three, a minority is one, which other kinds hit.
-            Self::KillMinority | Self::IsolateMinority | Self::MajoritiesRing => 5,
-        }
-    }
-
-    /// The role that the target must have for the fault to count; empty: any.
-    #[must_use]
-    pub const fn role(self) -> &'static str {
-        match self {
-            Self::KillLeader
-            | Self::StopLeader
-            | Self::PauseLeader
-            | Self::IsolateLeader
-            | Self::MuteLeader
-            | Self::DeafenLeader
-            | Self::ResetLeader
-            | Self::SlowLeader
-            | Self::PowerCutLeader
-            | Self::StallDiskLeader
-            | Self::FailDiskLeader
-            | Self::FillDiskLeader
-            | Self::LowDiskLeader
-            | Self::ClockAheadLeader
-            | Self::ClockBehindLeader
-            | Self::ClockStrobeLeader
-            | Self::ClockFastLeader
-            | Self::CrashLeader
-            | Self::KillHandover
-            | Self::LimitCpuLeader
-            | Self::LimitMemoryLeader
-            | Self::LimitDescriptorsLeader => "leader",
-            Self::KillFollower
-            | Self::StopFollower
-            | Self::PauseFollower
-            | Self::IsolateFollower
-            | Self::FlapFollower
-            | Self::PowerCutFollower
-            | Self::StallDiskFollower
-            | Self::FailDiskFollower
-            | Self::FillDiskFollower
-            | Self::FlipLogFollower
-            | Self::FlipLedgerFollower
-            | Self::LoseDiskFollower
-            | Self::CrashFollower
-            | Self::CrashInstallFollower
-            | Self::LimitCpuFollower
-            | Self::LimitMemoryFollower
-            | Self::LimitDescriptorsFollower => "follower",
-            Self::KillMinority
-            | Self::KillMajority
-            | Self::KillAll
-            | Self::IsolateMinority
-            | Self::Bridge
-            | Self::MajoritiesRing
-            | Self::LossyLinks
-            | Self::CorruptLinks
-            | Self::PowerCutAll
-            | Self::LowDiskAll => "",
-        }
     }
 }

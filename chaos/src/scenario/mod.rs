@@ -45,7 +45,7 @@ use crate::history::{Bounds, RequiredFault};
 use crate::limits;
 
 /// Scenarios that come with the tool: name and text.
-pub const BUILT_IN: [(&str, &str); 36] = [
+pub const BUILT_IN: [(&str, &str); 37] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
@@ -68,6 +68,7 @@ pub const BUILT_IN: [(&str, &str); 36] = [
     ("limit-memory", include_str!("../../scenarios/limit-memory.toml")),
     ("lossy-links", include_str!("../../scenarios/lossy-links.toml")),
     ("lost-disk", include_str!("../../scenarios/lost-disk.toml")),
+    ("maintenance", include_str!("../../scenarios/maintenance.toml")),
     ("majorities-ring", include_str!("../../scenarios/majorities-ring.toml")),
     ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),
     ("paid-and-paused", include_str!("../../scenarios/paid-and-paused.toml")),

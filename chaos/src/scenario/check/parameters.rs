@@ -22,7 +22,11 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, told: &Para
         "{key}: {name} cannot be done where the network is the tool's own: its links are between the members of the beginning"
     );
     let always_of = |wanted: Hurt| if hurt == wanted { Has::Always } else { Has::Never };
-    let delay = if hits_packets(hurt) { Has::Perhaps } else { always_of(Hurt::Slows) };
+    let delay = match hurt {
+        Hurt::Slows | Hurt::SlowsDisks => Has::Always,
+        _ if hits_packets(hurt) => Has::Perhaps,
+        _ => Has::Never,
+    };
     let packets = if hits_packets(hurt) { Has::Always } else { Has::Never };
     for (parameter, is_told, has) in [
         ("delay", told.delay.is_some(), delay),

@@ -1,0 +1,61 @@
+//! What operators do to a cluster under load, on purpose and by mistake.
+
+use anyhow::Context;
+use tokio::time::{sleep, timeout};
+
+use super::{Strike, Target, kill, until};
+use crate::cluster::{Node, NotThere};
+use crate::history::{FaultStage, NodeRole, wire};
+use crate::limits;
+use crate::proto::admin::SetDrainedRequest;
+use crate::scenario::FaultKind;
+
+impl Strike<'_> {
+    /// Landed: it follows another.
+    pub(super) async fn drain(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        set_drained(node, true).await?;
+        self.note(FaultStage::Injected, target)?;
+        let follows = || async { node.status().await.is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower) };
+        let has_landed = until(limits::DRAINED_WITHIN, follows).await;
+        if has_landed {
+            self.note(FaultStage::Effective, target)?;
+        } else {
+            problems.push(format!("fault {}: node {} was drained, and did not hand over", self.fault.number, target.node));
+        }
+        sleep(self.fault.lasts()).await;
+        set_drained(node, false).await?;
+        self.until_there(target).await?;
+        Ok(has_landed)
+    }
+
+    /// Landed: it was started so. How that process ends is for V19 to judge.
+    pub(super) async fn start_wrongly(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
+        let mistake = match self.fault.kind {
+            FaultKind::WrongIdFollower => format!("node.id={}", other.id()),
+            _ => format!("node.data_dir={}", other.data()?.display()),
+        };
+        if !kill(node).await? {
+            return Ok(false);
+        }
+        self.note(FaultStage::Injected, target)?;
+        node.start_wrongly(&mistake)?;
+        self.note(FaultStage::Effective, target)?;
+        if node.wait_down(limits::READY_DEADLINE).await.is_none() {
+            kill(node).await?;
+        }
+        sleep(self.fault.lasts()).await;
+        node.start().await?;
+        self.until_there(target).await?;
+        Ok(true)
+    }
+}
+
+async fn set_drained(node: &Node, drained: bool) -> Result<(), NotThere> {
+    match timeout(limits::CONTROL_DEADLINE, node.admin().set_drained(SetDrainedRequest { drained })).await {
+        Ok(Ok(_)) => Ok(()),
+        other => Err(NotThere(format!("node {} was not drained, or not undrained: {other:?}", node.id()))),
+    }
+}
