@@ -129,7 +129,8 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
     println!();
 }
 
-/// From the start of its process until it is ready and has answered a linearizable read of an order that it missed.
+/// From the start of its process until it is ready and has answered a linearizable read of the one order that it missed. The machine
+/// was not started anew: its files are in the page cache.
 ///
 /// # Errors
 /// A call failed.

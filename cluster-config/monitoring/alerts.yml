@@ -99,7 +99,8 @@ groups:
           description: 'Node {{ $labels.instance }} met a fatal error (value {{ $value }}) and ends: the disk, damage, or a bug.'
           runbook_url: runbooks/StampedeRaftStopped.md
       - alert: StampedeNodeNotReady
-        expr: stampede_healthcheck{name!="leader"} == 0 unless on (cluster, job, instance) stampede_draining == 1
+        # A drain excuses a node for an hour: then it was forgotten.
+        expr: stampede_healthcheck{name!="leader"} == 0 unless on (cluster, job, instance) (stampede_draining > min_over_time(stampede_draining[1h]))
         for: 10m
         labels:
           severity: warning

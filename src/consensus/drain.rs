@@ -1,8 +1,8 @@
 //! Nodes that are to be stopped: who they are, and that none of them leads.
 //!
 //! A drained node votes, keeps the log, and answers whoever still calls it, so that nothing in flight is cut short; it is not ready,
-//! which sends new calls elsewhere. It tells the leader with each answer to an append, and is handed no office while another can take
-//! it. It may still win an election, for its log may be the only one that can: then it hands over again.
+//! which sends new calls elsewhere. It tells the leader with each answer to an append, and an orderly hand-over passes it by. It may
+//! still win an election, or be handed the office by a leader in trouble with its disk or its ledger: then it hands over again.
 //!
 //! Left to others: the hand-over of a stop, which takes any successor and ends in time (`operations::node::stop`).
 

@@ -245,7 +245,8 @@ where
         let status = self.status();
         let stays = |node_id: u64| plan.after.heard.contains(&node_id) && plan.before.voters.contains(&node_id);
         let candidates = status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
-        let Some(to) = candidates.max_by_key(|member| member.matched).map(|member| member.node_id) else {
+        let Some(to) = candidates.max_by_key(|member| (self.would_stay(member), member.matched)).map(|member| member.node_id)
+        else {
             return MemberError::QuorumAtRisk(format!("{} leaves no present voter to lead, {}", plan.change, plan.after));
         };
         let within = deadline.saturating_duration_since(TypeConfig::<RT>::now());

@@ -1222,6 +1222,21 @@ tests:
               description: '/readyz of 2 has failed by serial_key for 10 minutes (value 0): no calls should be sent there.'
               runbook_url: 'runbooks/StampedeNodeNotReady.md'
               summary: 'Node 2 fails the check serial_key'
+  - name: 'A drain that was forgotten'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_draining{cluster="c",job="stampede",instance="3"}', values: '0x10 1x90'}
+      - {series: 'stampede_healthcheck{cluster="c",job="stampede",instance="3",name="serving"}', values: '1x10 0x90'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: StampedeNodeNotReady, exp_alerts: []}
+      - eval_time: 85m
+        alertname: StampedeNodeNotReady
+        exp_alerts:
+          - exp_labels: {severity: 'warning', instance: '3', name: 'serving', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: '/readyz of 3 has failed by serving for 10 minutes (value 0): no calls should be sent there.'
+              runbook_url: 'runbooks/StampedeNodeNotReady.md'
+              summary: 'Node 3 fails the check serving'
   - name: 'A node that starts every three minutes; a rolling restart starts it once'
     interval: 1m
     input_series:

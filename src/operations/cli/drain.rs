@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::connection::{Call, Servers};
 use super::exit::{Code, Failure};
-use super::status::{sound_voters, status_of, status_within, voters};
+use super::status::{sound_voters, status_within, voters};
 use super::{Global, output};
 use crate::limits::{DRAIN_LOOK_INTERVAL, HEALTH_LOOK_WITHIN};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -27,16 +27,23 @@ pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     can_do_without(node, &all)?;
     set(global, address, true, format!("stampede drain {node}")).await?;
     loop {
-        let status = status_of(global, address).await?;
+        // Again and again: another may have been drained at the same moment, or have died since.
+        let (_, all) = find(global, node).await?;
         // 0: an election is under way, which it may win.
-        if ![0, node].contains(&status.leader_id) {
-            let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(status.leader_id))];
+        let leader = all.iter().find(|status| status.node_id == node).map_or(0, |status| status.leader_id);
+        if ![0, node].contains(&leader) && can_do_without(node, &all).is_ok() {
+            let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
             output::print_record(global.output, told);
             return Ok(());
         }
         if Instant::now() >= deadline {
-            let message = format!("node {node} is drained, but knows of no other leader yet");
-            return Err(Failure::new(Code::OutcomeUnknown, message, format!("the same again, or `stampede undrain {node}`")));
+            let message =
+                format!("node {node} is drained, but not to be stopped: it still leads, or the others are no sound majority");
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                format!("see `stampede status`; then the same again, or `stampede undrain {node}`"),
+            ));
         }
         sleep(DRAIN_LOOK_INTERVAL).await;
     }

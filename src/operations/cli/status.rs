@@ -268,6 +268,9 @@ fn what_is_wrong(answers: &[GetStatusResponse]) -> Option<(String, &'static str)
         let message = format!("node {} belongs to no cluster, while others do", alone.node_id);
         return Some((message, "it must be a member, under its id and addresses; a lost disk comes back as a new member"));
     }
+    if let Some(odd) = answers.iter().find(|status| status.ledger_differs && status.role() == NodeRole::Learner) {
+        return Some((format!("learner {} holds another ledger than most", odd.node_id), "remove it, and let another join"));
+    }
     for (at, one) in answers.iter().enumerate() {
         for other in &answers[at + 1..] {
             if one.cluster_id != other.cluster_id {
@@ -338,6 +341,7 @@ mod tests {
         let other_cluster = GetStatusResponse { cluster_id: "b".to_owned(), ..node(true) };
         let other_ledger = GetStatusResponse { digest: "d2".to_owned(), ..node(true) };
         let odd = GetStatusResponse { ledger_differs: true, ..other_ledger.clone() };
+        let odd_learner = GetStatusResponse { role: NodeRole::Learner.into(), ..odd.clone() };
         let of_members = |count| GetStatusResponse { members: node(true).members[..count].to_vec(), ..node(true) };
         let low = || GetStatusResponse { disk_low: true, ..node(true) };
         let refuses = || GetStatusResponse { refuses_new_orders: true, ..low() };
@@ -348,6 +352,7 @@ mod tests {
             (vec![node(true)], 1, Some(Code::Degraded)),
             (vec![of_members(1)], 1, Some(Code::Degraded)),
             (vec![of_members(2); 2], 2, Some(Code::Degraded)),
+            (vec![node(true), node(true), node(true), odd_learner], 4, Some(Code::Unhealthy)),
             (vec![], 3, Some(Code::Unreachable)),
             (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Uninitialized), node(true), node(true)], 3, Some(Code::Unhealthy)),

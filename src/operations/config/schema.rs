@@ -108,7 +108,7 @@ sections! {
         /// If wrong: the node hears no leader, and the cluster has one voter less.
         peer: SocketAddr = loopback(7701);
         /// Notices of payment gateways, HTTP. Opened only if `gateways` names a secret.
-        /// If wrong: gateways are not heard, and paid orders expire until their notices come again.
+        /// If wrong: gateways are not heard, and buyers who have paid wait for their stamps until a notice comes again.
         webhook: SocketAddr = loopback(7702);
         /// Operators, gRPC.
         /// If wrong: whoever reaches it can remove members and settle refunds: keep it off the clients' network.
@@ -131,7 +131,7 @@ sections! {
     /// Consensus. Times are for one data centre; give the same to all nodes.
     raft: Raft {
         /// How often a leader without work tells that it is there.
-        /// If wrong: it is also how long an answer may take: below the round trip between nodes, leaders lose their office.
+        /// If wrong: an answer may take three quarters of it; if the round trip is longer, leaders lose their office.
         heartbeat: Duration = millis(30, 1, 10_000);
         /// A follower that hears nothing for a random time between this and the next starts an election.
         /// If wrong: too short, and each pause of a machine or of the network is an election.
