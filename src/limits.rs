@@ -199,11 +199,18 @@ pub const CALL_BYTES_MAX: usize = 8 * 1024;
 /// How long the body of a call may take, from when it was waited for, if its caller's deadline is not sooner. As long as a call
 /// without one.
 pub const CALL_BODY_WITHIN: Duration = CALL_DEADLINE_DEFAULT;
+/// How long a connection is left alone after calls of it were turned away (`transport::http2`). Its other calls, and their answers, wait as long.
+pub const REFUSED_CONNECTION_RESTS: Duration = Duration::from_millis(50);
 /// Calls that were turned away before their bodies had come, and wait for those; more are answered at once.
 pub const REFUSED_BODIES_MAX: usize = 4_096;
 /// Calls of one new order each that are under way on a node; more are turned away unread. The peak needs some 300; and it is well
 /// below `CONNECTION_CALLS_MAX`, so that one connection has room for the payments of its orders.
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
+/// The least that this comes down to while answers are slow (`transport::order_limit`): enough to share a log entry and its sync.
+pub const NEW_ORDER_CALLS_MIN: usize = 64;
+/// How long a new order may take before fewer are let in: the slowest take two or three times that, which payments beside them can
+/// afford (`WEBHOOK_ANSWER_WITHIN`). With 250 ms entries were smaller, and the nodes of `overload-3x` issued an eighth less.
+pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(400);
 /// Threads that read the ledger for calls. A point read takes microseconds; two keep one slow read from blocking all.
 pub const READ_THREADS: usize = 2;
 /// Of those, how many read pages of history for watches and audit exports at once: a page of
@@ -336,13 +343,6 @@ pub const QUEUE_STAMPING_COMMANDS_MAX: usize = 25_000;
 pub const QUEUE_NEW_ORDER_COMMANDS_MAX: usize = 12_000;
 /// The same, when a batch comes: two full streams.
 pub const QUEUE_BATCH_COMMANDS_MAX: usize = 10_000;
-/// How long a new order may wait to be proposed, before more of them are too many (`consensus::standing_queue`): a fifth of what the
-/// service level gives a write.
-pub const QUEUE_NEW_ORDER_WAIT_MAX: Duration = Duration::from_millis(50);
-/// For so long all who leave the queue must have waited longer than that: a disk that pauses for a moment is no overload.
-pub const STANDING_QUEUE_INTERVAL: Duration = Duration::from_millis(200);
-/// One that is back so soon is the same: those who were turned away have come again.
-pub const STANDING_QUEUE_REMEMBERED: Duration = Duration::from_secs(2);
 /// A node that has heard no leader for so many of the longest waits of an election is cut off: an ordinary election takes two.
 pub const CUT_OFF_AFTER_ELECTIONS: u32 = 4;
 /// Batches of one class that a node which does not lead has sent to the leader and that are not answered.

@@ -9,7 +9,7 @@
 //! A follower's batch is bounded at the leader by what is in it, whatever the follower says; what the leader sheds, the follower's
 //! callers are told at once. Coalesced orders and batches look the same there: both are bounded as new orders.
 //!
-//! New orders and batches are turned away, too, while those orders that were let in wait for too long (`standing_queue`).
+//! Most of an overload never gets here: no more new orders are let in at the port than are answered in time (`transport::order_limit`).
 //!
 //! Reads are shed after stamping and before new orders. They have bounds of their own (`READS_WAITING_MAX`), because they wait
 //! elsewhere and take nothing from the log: while one of these is reached, neither new orders nor batches are let in.

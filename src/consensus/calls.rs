@@ -79,10 +79,6 @@ impl<RT: AsyncRuntime> Call<RT> {
         self.turn.as_ref().map_or(self.class, Turn::line)
     }
 
-    pub(super) fn is_one_order_of_a_caller(&self) -> bool {
-        self.class == Class::NewOrder && self.count == 1 && self.turn.is_none() && !self.from_peer
-    }
-
     pub(super) fn answer(self, answer: Answer) {
         // The caller may have hung up.
         let _ = self.answer.send(answer);

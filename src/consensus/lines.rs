@@ -144,11 +144,6 @@ impl<RT: AsyncRuntime> Lines<RT> {
         self.from_peers > 0
     }
 
-    /// Of callers who wait for its answer.
-    pub(super) fn has_new_order(&self) -> bool {
-        !self.lines[Class::NewOrder as usize].alone.is_empty()
-    }
-
     pub(super) fn is_empty(&self) -> bool {
         self.commands() == 0
     }

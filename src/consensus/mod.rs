@@ -47,7 +47,6 @@ mod proposer_tests;
 mod queue;
 mod raft_target;
 mod reads;
-mod standing_queue;
 mod state_machine;
 mod status;
 mod target;

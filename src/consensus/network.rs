@@ -118,10 +118,14 @@ pub(super) struct Heard<RT: AsyncRuntime> {
     pub(super) time: Arc<AgreedTime<RT>>,
     pub(super) low_disks: Arc<LowDisks>,
     pub(super) draining: Arc<Draining>,
-    pub(super) unanswered: Arc<Unanswered<RT>>,
+    pub(super) unanswered: Unanswered<RT>,
 }
 
 impl<RT: AsyncRuntime> Heard<RT> {
+    pub(super) fn new(time: Arc<AgreedTime<RT>>) -> Self {
+        Self { time, low_disks: Arc::default(), draining: Arc::default(), unanswered: Unanswered::default() }
+    }
+
     fn note(&self, peer: u64, clock_ms: u64, disk_low: bool) {
         self.time.heard(peer, clock_ms);
         self.low_disks.heard(peer, disk_low);

@@ -32,7 +32,6 @@ use super::raft_target::RaftTarget;
 use super::reads::Reads;
 use super::state_machine::StateMachine;
 use super::types::TypeConfig;
-use super::unanswered::Unanswered;
 use super::{admission, disk_watch, expiry, floor_watch};
 use crate::domain::Command;
 use crate::limits;
@@ -144,22 +143,15 @@ where
         let links = Links::new(peers);
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
         let time = Arc::new(AgreedTime::new(clock));
-        let (low_disks, unanswered) = (Arc::<LowDisks>::default(), Arc::<Unanswered<RT>>::default());
-        let draining = Arc::<Draining>::default();
-        let heard = Heard {
-            time: time.clone(),
-            low_disks: low_disks.clone(),
-            draining: draining.clone(),
-            unanswered: unanswered.clone(),
-        };
-        let network = NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: Arc::new(heard) };
+        let heard = Arc::new(Heard::new(time.clone()));
+        let network = NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone() };
         let raft = Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine).await;
         let raft = raft.map_err(|fatal| match log.failure().get() {
             Some(error) => StartError::Storage(error),
             None => StartError::Consensus(fatal.to_string()),
         })?;
         time.follow(raft.server_metrics());
-        unanswered.follow(raft.server_metrics());
+        heard.unanswered.follow(raft.server_metrics());
         let target = RaftTarget {
             raft: raft.clone(),
             links: links.clone(),
@@ -188,12 +180,12 @@ where
             reads,
             leader_heard,
             time,
-            low_disks,
+            low_disks: heard.low_disks.clone(),
             links,
             ledgers: Ledgers::default(),
             cut_off,
             changing_members: Arc::default(),
-            draining,
+            draining: heard.draining.clone(),
             stopped,
         };
         let node = Self { inner: Arc::new(inner) };
@@ -348,12 +340,6 @@ where
     pub fn refuses_new_orders(&self) -> bool {
         let refused_in = self.inner.low_disks.refused_in();
         refused_in.is_some_and(|refused_in| self.leadership().current().is_some_and(|(_, term)| term == refused_in))
-    }
-
-    /// More new orders come than can be served: those who come now are better told so at once.
-    #[must_use]
-    pub fn is_behind(&self) -> bool {
-        self.inner.proposer.is_behind()
     }
 
     /// Most voters hold another ledger than this node: it answers nobody from its own.

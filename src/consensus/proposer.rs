@@ -127,11 +127,6 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         answer
     }
 
-    /// More new orders come than can be served.
-    pub(super) fn is_behind(&self) -> bool {
-        self.queue().is_behind()
-    }
-
     pub(super) fn is_waited_for(&self) -> bool {
         let queue = self.queue();
         !queue.lines.is_empty() || queue.flights.under_way() > 0

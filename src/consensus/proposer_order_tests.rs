@@ -91,32 +91,6 @@ async fn while_reads_are_turned_away_new_orders_are_too() {
 }
 
 #[tokio::test]
-async fn while_orders_wait_too_long_no_more_are_let_in_and_money_is() {
-    let mut bench = Bench::new(Some(ME), [done(), done(), done()]);
-    let stalled = bench.submit(LONG);
-    bench.batch().await;
-    let orders = 2 * limits::BATCH_COMMANDS_MAX + 1;
-    let mut waiting: Vec<_> = (0..orders).map(|_| bench.submit_all(vec![place_order()], LONG, false)).collect();
-    bench.queued(orders as u64).await;
-    // All who leave have waited for too long, for an interval. Nothing here depends on how much longer it takes.
-    for wait in [limits::QUEUE_NEW_ORDER_WAIT_MAX, limits::STANDING_QUEUE_INTERVAL] {
-        Config::sleep(wait).await;
-        bench.let_go.add_permits(1);
-        assert_eq!(bench.batch().await, limits::BATCH_COMMANDS_MAX);
-    }
-    for commands in [vec![place_order()], vec![place_order(); 2]] {
-        assert_eq!(answer(bench.submit_all(commands, LONG, false)).await, Err(OVERLOADED));
-    }
-    waiting.push(bench.submit(LONG));
-    bench.queued(2).await;
-    bench.let_go.add_permits(1);
-    assert_eq!(bench.batch().await, 2, "the last order, and the money that came behind it");
-    waiting.push(bench.submit_all(vec![place_order()], LONG, false));
-    bench.queued(1).await;
-    waiting.iter().chain([&stalled]).for_each(Submitting::abort);
-}
-
-#[tokio::test]
 async fn money_overtakes_what_came_before_it_and_a_batch_everything_else_lets_pass() {
     let mut bench = Bench::new(Some(ME), [done(), done(), done()]);
     let mut waiting = vec![bench.submit(LONG)];

@@ -10,13 +10,11 @@ use super::api::RetryReason;
 use super::calls::{Call, Formed};
 use super::flights::{Flight, Flights, Under};
 use super::lines::{Lines, StreamOrder, Turn};
-use super::standing_queue::StandingQueue;
 use super::types::TypeConfig;
 use crate::limits;
 
 pub(super) struct Queue<RT: AsyncRuntime> {
     pub(super) lines: Lines<RT>,
-    standing: StandingQueue<RT>,
     pub(super) flights: Flights,
     /// After an attempt that did nothing, so that it is not repeated in a tight loop.
     pub(super) paused_until: Option<InstantOf<TypeConfig<RT>>>,
@@ -40,18 +38,12 @@ impl<RT: AsyncRuntime> Queue<RT> {
     pub(super) fn new() -> Self {
         Self {
             lines: Lines::new(),
-            standing: StandingQueue::default(),
             flights: Flights::default(),
             paused_until: None,
             swept_at: None,
             last_failure: None,
             stopped: None,
         }
-    }
-
-    /// More new orders come than can be served.
-    pub(super) fn is_behind(&self) -> bool {
-        self.standing.is_there()
     }
 
     /// `reads_are_shed`: there is no room for more of them.
@@ -67,7 +59,7 @@ impl<RT: AsyncRuntime> Queue<RT> {
         if self.stopped.is_some() {
             return Err(RetryReason::Draining);
         }
-        let is_shed = call.class.is_below_reads() && (reads_are_shed || self.is_behind());
+        let is_shed = call.class.is_below_reads() && reads_are_shed;
         if is_shed || self.lines.commands() >= call.class.queue_commands_max() {
             return Err(RetryReason::Overloaded);
         }
@@ -101,19 +93,12 @@ impl<RT: AsyncRuntime> Queue<RT> {
             if !call.progress.propose() {
                 continue;
             }
-            let in_line = now.saturating_duration_since(call.queued_at);
-            waited(in_line);
-            if call.is_one_order_of_a_caller() {
-                self.standing.left(now, in_line);
-            }
+            waited(now.saturating_duration_since(call.queued_at));
             if !here {
                 open = open.only(call.line());
             }
             formed.commands += call.count;
             formed.calls.push(call);
-        }
-        if !self.lines.has_new_order() {
-            self.standing.ended();
         }
         formed.calls.iter_mut().filter_map(|call| call.turn.as_mut()).for_each(Turn::leave);
         if let Some(first) = formed.calls.first() {

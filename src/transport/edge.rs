@@ -113,6 +113,12 @@ impl<N: LedgerNode> Edge<N> {
             self.inner.node.shed(class);
             return Err(Failure::new(Reason::Overloaded, format!("{others} are turned away, and new orders with them")));
         }
+        // A call of one order has found its place at the gate.
+        let has_no_place = class == Class::Batch || (stream.is_some() && matches!(commands[..], [Command::PlaceOrder { .. }]));
+        if has_no_place && !self.inner.room.has_for(Kind::NewOrder) {
+            self.inner.node.shed(class);
+            return Err(Failure::new(Reason::Overloaded, "new orders are turned away, and batches without money with them"));
+        }
         let submitted = match stream {
             Some(stream) => self.inner.node.submit_on(stream, commands, within).await,
             None => self.inner.node.submit(commands, within).await,

@@ -35,7 +35,7 @@ use crate::transport::deadline;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::http2::{Answer, without_body};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::room::{BatchShare, KINDS, Kind, Room, UnderWay};
+use crate::transport::room::{BatchShare, KINDS, Kind, Room};
 
 pub(super) const SERVICE: &str = "/stampede.v1.IssuanceService/";
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
@@ -65,8 +65,6 @@ struct Shared {
 /// What the gate asks its node, and tells it.
 pub(super) struct Door {
     refuses_new_orders: Box<dyn Fn() -> bool + Send + Sync>,
-    /// More new orders come than can be served.
-    is_behind: Box<dyn Fn() -> bool + Send + Sync>,
     /// Counts a call that was turned away because too much is under way.
     shed: Box<dyn Fn(Class) + Send + Sync>,
     /// Counts a new order that was turned away because the disks are low.
@@ -75,9 +73,8 @@ pub(super) struct Door {
 
 impl Door {
     pub(super) fn of<N: LedgerNode>(node: N) -> Self {
-        let (sheds, counts, lags) = (node.clone(), node.clone(), node.clone());
+        let (sheds, counts) = (node.clone(), node.clone());
         Self {
-            is_behind: Box::new(move || lags.is_behind()),
             refuses_new_orders: Box::new(move || node.refuses_new_orders()),
             shed: Box::new(move |class| sheds.shed(class)),
             disk_low: Box::new(move || counts.disk_low()),
@@ -116,12 +113,6 @@ fn headers_of(status: &Status) -> HeaderMap {
 }
 
 impl Shared {
-    /// New orders that would only wait are turned away, too.
-    fn enter(&self, kind: Kind) -> Option<UnderWay> {
-        let under_way = self.room.enter(kind)?;
-        (kind != Kind::NewOrder || !(self.door.is_behind)()).then_some(under_way)
-    }
-
     fn refused(&self, kind: Kind, method: &str) -> HeaderMap {
         if let Some(class) = kind.class() {
             (self.door.shed)(class);
@@ -179,7 +170,7 @@ where
         if kind == Kind::NewOrder && (self.shared.door.refuses_new_orders)() {
             return self.refuse(self.shared.refused_disk_low(method), request.into_body());
         }
-        let Some(under_way) = self.shared.enter(kind).and_then(|under_way| under_way.within(share)) else {
+        let Some(under_way) = self.shared.room.enter(kind).and_then(|under_way| under_way.within(share)) else {
             let headers = self.shared.refused(kind, method);
             // A stream goes on until it is answered.
             return if kind == Kind::Stream { Err(headers) } else { self.refuse(headers, request.into_body()) };
@@ -192,6 +183,7 @@ where
         let bytes_max = if kind == Kind::Batch { limits::CLIENT_MESSAGE_BYTES_MAX } else { limits::CALL_BYTES_MAX };
         let within = deadline::of_body(request.headers());
         let served = inner.call(request.map(|body| Bounded::of_call(body, bytes_max, within).boxed()));
+        let under_way = under_way.timed(within);
         Ok(async move {
             let _under_way = under_way;
             served.await
@@ -265,7 +257,6 @@ mod tests {
     fn gate(all_max: [usize; KINDS], own_max: [usize; KINDS], shed: Arc<AtomicUsize>) -> Gate<Silent> {
         let door = Door {
             refuses_new_orders: Box::new(|| false),
-            is_behind: Box::new(|| false),
             shed: Box::new(move |_| {
                 shed.fetch_add(1, Ordering::Relaxed);
             }),
@@ -292,7 +283,6 @@ mod tests {
         let (asked, counts) = (is_low.clone(), counted.clone());
         let door = Door {
             refuses_new_orders: Box::new(move || asked.load(Ordering::Relaxed)),
-            is_behind: Box::new(|| false),
             shed: Box::new(|class| panic!("shed as {class:?}")),
             disk_low: Box::new(move || {
                 counts.fetch_add(1, Ordering::Relaxed);
@@ -347,6 +337,19 @@ mod tests {
         }
         drop(send);
         assert_eq!(Status::from_header_map(told.await.unwrap().headers()).unwrap().code(), Code::ResourceExhausted);
+    }
+
+    #[test]
+    fn after_orders_that_were_not_answered_in_time_fewer_are_let_in_and_as_many_payments() {
+        let gate = gate([999; KINDS], [999; KINDS], Arc::default());
+        for _ in 0..2 * limits::NEW_ORDER_CALLS_MAX {
+            let mut hurried = request(PLACE_ORDER);
+            hurried.headers_mut().insert("grpc-timeout", "0n".parse().unwrap());
+            drop(gate.call(hurried, &BatchShare::default()));
+        }
+        let _orders: Vec<_> = (0..limits::NEW_ORDER_CALLS_MIN).map(|_| comes_in(&gate, PLACE_ORDER)).collect();
+        assert_eq!(refusal(&gate, PLACE_ORDER).code(), Code::ResourceExhausted);
+        let _money: Vec<_> = (0..limits::NEW_ORDER_CALLS_MAX).map(|_| comes_in(&gate, RECORD_PAYMENT)).collect();
     }
 
     #[test]

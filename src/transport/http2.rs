@@ -2,7 +2,9 @@
 //!
 //! tonic's own server has a task for each call and a write for each answer. Of a call that is refused that is most of the work, and
 //! under three times the load two are refused for each that is served. So here they are answered in the same poll of their
-//! connection in which they were read, and what one poll has to say is written at its end, together.
+//! connection in which they were read, and what one poll has to say is written at its end, together. A connection that has
+//! brought too much then rests for a moment: many calls read at once cost a fraction of as many that are read one by one. (Polling in
+//! place of interrupts: Mogul and Ramakrishnan, *Eliminating receive livelock*, 1996.)
 
 use std::convert::Infallible;
 use std::future::{poll_fn, ready};
@@ -39,12 +41,12 @@ pub(super) async fn serve(
     answer: impl Fn(Request<Incoming>, &BatchShare) -> Answer + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
-    let (under_way, unread_bytes) = (GracefulShutdown::new(), Arc::default());
+    let (under_way, unread) = (GracefulShutdown::new(), Arc::default());
     {
         // Closed before the rest is waited for: whoever comes now is to learn that nobody is here.
         let mut incoming = pin!(incoming.take_until(stopped));
         while let Some(connection) = incoming.next().await {
-            tokio::spawn(run(connection, answer.clone(), Unread::new(Arc::clone(&unread_bytes)), &under_way));
+            tokio::spawn(run(connection, answer.clone(), Unread::new(&unread), &under_way));
         }
     }
     under_way.shutdown().await;
@@ -69,15 +71,16 @@ where
         }
         Err(headers) => {
             calls.is_refused.store(true, Ordering::Relaxed);
+            calls.has_refused.store(true, Ordering::Relaxed);
             Either::Right(ready(Ok(without_body(headers))))
         }
     });
     let io = TokioIo::new(Held { connection, pass: pass.clone() });
-    let mut served = Box::pin(under_way.watch(settings(AtOnce(pass.clone())).serve_connection(io, service)));
+    let served = Box::pin(under_way.watch(settings(AtOnce(pass.clone())).serve_connection(io, service)));
     async move {
         tokio::select! {
             // What goes wrong with a connection, its other end knows.
-            _ = poll_fn(|context| pass.poll(|| served.as_mut().poll(context))) => {}
+            _ = pass.until_closed(served) => {}
             () = unread.too_much() => tracing::warn!(event = "answers_unread", "a client that does not read its answers was closed"),
         }
     }
@@ -92,6 +95,8 @@ pub(super) fn without_body(headers: HeaderMap) -> Response<Body> {
 fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
     let mut http = http2::Builder::new(executor);
     http.timer(TokioTimer::new())
+        // No gRPC client reads it.
+        .auto_date_header(false)
         .initial_stream_window_size(limits::PUBLIC_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(limits::PUBLIC_CONNECTION_WINDOW_BYTES)
         .max_concurrent_streams(limits::CONNECTION_CALLS_MAX)
@@ -107,6 +112,8 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
 struct Pass {
     /// The call that came last, until it has its answer.
     is_refused: AtomicBool,
+    /// Any of its calls was.
+    has_refused: AtomicBool,
     /// Nothing is written yet.
     holds: AtomicBool,
     /// Something would have been.
@@ -114,6 +121,20 @@ struct Pass {
 }
 
 impl Pass {
+    /// One after the other, with a rest behind each that has refused.
+    async fn until_closed<T>(&self, mut connection: impl Future<Output = T> + Unpin) -> T {
+        loop {
+            let closed = poll_fn(|context| match self.poll(|| connection.poll_unpin(context)) {
+                Poll::Pending if self.has_refused.swap(false, Ordering::Relaxed) => Poll::Ready(None),
+                polled => polled.map(Some),
+            });
+            match closed.await {
+                Some(closed) => return closed,
+                None => tokio::time::sleep(limits::REFUSED_CONNECTION_RESTS).await,
+            }
+        }
+    }
+
     fn poll<T>(&self, mut connection: impl FnMut() -> Poll<T>) -> Poll<T> {
         self.holds.store(true, Ordering::Relaxed);
         let polled = connection();
@@ -224,6 +245,17 @@ mod tests {
         held.write_all(b"beside a pass nothing is held back").await.unwrap();
     }
 
+    #[tokio::test]
+    async fn a_connection_rests_after_a_pass_that_has_refused_and_is_then_polled_without_being_woken() {
+        let (pass, begun, mut polls) = (Pass::default(), tokio::time::Instant::now(), 0);
+        let connection = poll_fn(|_| {
+            polls += 1;
+            pass.has_refused.store(true, Ordering::Relaxed);
+            if polls == 1 { Poll::Pending } else { Poll::Ready(begun.elapsed()) }
+        });
+        assert!(pass.until_closed(connection).await >= limits::REFUSED_CONNECTION_RESTS);
+    }
+
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
     /// Its callers, what stops it, and its end.
@@ -273,7 +305,7 @@ mod tests {
         let (connection, mut caller) = connection_and_its_other_end().await;
         caller.write_all(&sent).await.unwrap();
         let under_way = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_, _| Err(HeaderMap::new()), Unread::new(Arc::default()), &under_way));
+        tokio::spawn(run(connection, |_, _| Err(HeaderMap::new()), Unread::new(&Arc::default()), &under_way));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();

@@ -46,11 +46,6 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         false
     }
 
-    /// See [`Node::is_behind`].
-    fn is_behind(&self) -> bool {
-        false
-    }
-
     /// Counts a new order that was turned away before it was submitted, because the disks are low.
     fn disk_low(&self) {}
 
@@ -91,10 +86,6 @@ where
 
     fn refuses_new_orders(&self) -> bool {
         Self::refuses_new_orders(self)
-    }
-
-    fn is_behind(&self) -> bool {
-        Self::is_behind(self)
     }
 
     fn disk_low(&self) {

@@ -30,6 +30,7 @@ pub mod ledger_node;
 pub mod lists;
 mod long_answers;
 pub mod members;
+mod order_limit;
 pub mod peers;
 pub mod read_threads;
 mod room;

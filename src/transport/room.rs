@@ -6,9 +6,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use crate::consensus::admission::Class;
 use crate::limits;
+use crate::transport::order_limit::OrderLimit;
 
 /// Calls that are turned away together, last first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +59,7 @@ impl Kind {
         match self {
             Self::Confirmation | Self::Stamping | Self::Read => "too many calls are under way already".to_owned(),
             Self::NewOrder => {
-                format!("{own_max} new orders are under way already, or as many other calls as may be beside them")
+                format!("as many new orders are under way as are answered in time ({own_max} at most), or too many other calls")
             }
             Self::Batch => format!(
                 "{own_max} batches are under way already, or {} on this connection, or as many other calls as may be beside them",
@@ -105,6 +107,7 @@ pub(super) struct Room {
     bounds: Bounds,
     under_way: [AtomicUsize; KINDS],
     all_under_way: AtomicUsize,
+    order_limit: OrderLimit,
 }
 
 impl Default for Room {
@@ -115,7 +118,7 @@ impl Default for Room {
 
 impl Room {
     pub(super) fn with(bounds: Bounds) -> Self {
-        Self { bounds, under_way: Default::default(), all_under_way: AtomicUsize::new(0) }
+        Self { bounds, under_way: Default::default(), all_under_way: AtomicUsize::new(0), order_limit: OrderLimit::default() }
     }
 
     /// `None`: there is none.
@@ -123,7 +126,7 @@ impl Room {
         let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
         let all = self.all_under_way.fetch_add(1, Ordering::Relaxed);
         let own = self.under_way[kind as usize].fetch_add(1, Ordering::Relaxed);
-        let under_way = UnderWay { room: self.clone(), kind, share: None };
+        let under_way = UnderWay { room: self.clone(), kind, share: None, timed: None };
         (!is_shed && self.is_within(kind, all, own)).then_some(under_way)
     }
 
@@ -133,7 +136,8 @@ impl Room {
     }
 
     fn is_within(&self, kind: Kind, all: usize, own: usize) -> bool {
-        all < self.bounds.all_max[kind as usize] && own < self.bounds.own_max[kind as usize]
+        let is_in_time = kind != Kind::NewOrder || own < self.order_limit.get();
+        is_in_time && all < self.bounds.all_max[kind as usize] && own < self.bounds.own_max[kind as usize]
     }
 
     /// Why one of the kind is turned away.
@@ -148,6 +152,8 @@ pub(super) struct UnderWay {
     kind: Kind,
     /// That it counts in, if it is a batch.
     share: Option<BatchShare>,
+    /// Of a new order that was let in: when, and how long its caller waits.
+    timed: Option<(Instant, Duration)>,
 }
 
 /// The batches that one connection has under way.
@@ -155,6 +161,12 @@ pub(super) struct UnderWay {
 pub(super) struct BatchShare(Arc<AtomicUsize>);
 
 impl UnderWay {
+    /// How long a new order takes from here decides how many are let in; also if its caller hangs up.
+    pub(super) fn timed(mut self, deadline: Duration) -> Self {
+        self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
+        self
+    }
+
     /// `None`: it is one batch more than its connection may have.
     pub(super) fn within(mut self, share: &BatchShare) -> Option<Self> {
         if self.kind != Kind::Batch {
@@ -169,6 +181,9 @@ impl Drop for UnderWay {
     fn drop(&mut self) {
         self.room.under_way[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
         self.room.all_under_way.fetch_sub(1, Ordering::Relaxed);
+        if let Some((came, deadline)) = self.timed {
+            self.room.order_limit.ended(came.elapsed(), deadline);
+        }
         if let Some(share) = &self.share {
             share.0.fetch_sub(1, Ordering::Relaxed);
         }

@@ -1,12 +1,11 @@
 //! What the connections of the clients' port keep in memory by not going on: calls that never end, and answers that nobody reads.
 //!
 //! Admission (`gate`) counts a call until its answer is made; HTTP/2 then holds the answer for as long as its caller likes. So here
-//! it is counted until it is written. While all connections together hold more than they may, one that takes more than its equal share
-//! is closed: what it had sent is unknown to it, and safe to send again. Memory is thus at most twice the bound, and who reads on is
-//! not made to pay for who does not.
+//! it is counted until it is written. When all connections together hold more than they may, one is closed: of those with more than an
+//! equal share, the one that has gone on least lately. What it had sent is unknown to it, and safe to send again.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use http_body_util::BodyExt;
 use tokio::sync::Notify;
@@ -15,10 +14,22 @@ use tonic::codegen::Bytes;
 
 use crate::limits;
 
+/// Of all connections of the port.
+#[derive(Default)]
+pub(super) struct AllUnread {
+    bytes: AtomicUsize,
+    /// Charges that have ended: the only clock here.
+    ended: AtomicU64,
+    /// Those that were not told to close.
+    connections: Mutex<Vec<Weak<Unread>>>,
+}
+
 /// Of one connection.
 pub(super) struct Unread {
-    all_bytes: Arc<AtomicUsize>,
-    own_bytes: AtomicUsize,
+    all: Arc<AllUnread>,
+    bytes: AtomicUsize,
+    /// When it was opened, or a charge of it last ended.
+    went_on_at: AtomicU64,
     too_much: Notify,
 }
 
@@ -34,10 +45,31 @@ struct Charged {
     _charge: Charge,
 }
 
+impl AllUnread {
+    fn make_room(&self) {
+        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let open = || connections.iter().enumerate().filter_map(|(at, unread)| Some((at, unread.upgrade()?)));
+        // What the closed ones hold is about to be free.
+        if open().map(|(_, unread)| unread.bytes.load(Relaxed)).sum::<usize>() <= limits::UNREAD_BYTES_MAX {
+            return;
+        }
+        let share = limits::UNREAD_BYTES_MAX / limits::CLIENT_CONNECTIONS_MAX;
+        let greedy = open().filter(|(_, unread)| unread.bytes.load(Relaxed) > share);
+        if let Some((at, stalled)) = greedy.min_by_key(|(_, unread)| unread.went_on_at.load(Relaxed)) {
+            connections.remove(at);
+            stalled.too_much.notify_one();
+        }
+    }
+}
+
 impl Unread {
-    /// `all_bytes`: of all connections of the port.
-    pub(super) fn new(all_bytes: Arc<AtomicUsize>) -> Arc<Self> {
-        Arc::new(Self { all_bytes, own_bytes: AtomicUsize::new(0), too_much: Notify::new() })
+    pub(super) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
+        let went_on_at = all.ended.load(Relaxed).into();
+        let unread = Arc::new(Self { all: all.clone(), bytes: 0.into(), went_on_at, too_much: Notify::new() });
+        let mut connections = all.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        connections.retain(|other| other.strong_count() > 0);
+        connections.push(Arc::downgrade(&unread));
+        unread
     }
 
     /// A call has come.
@@ -52,9 +84,9 @@ impl Unread {
 
     fn charge(self: &Arc<Self>, bytes: usize) -> Charge {
         let bytes = bytes.max(limits::CALL_BUFFER_BYTES);
-        let [all, own] = [&*self.all_bytes, &self.own_bytes].map(|held| held.fetch_add(bytes, Ordering::Relaxed));
-        if all > limits::UNREAD_BYTES_MAX && own > limits::UNREAD_BYTES_MAX / limits::CLIENT_CONNECTIONS_MAX {
-            self.too_much.notify_one();
+        self.bytes.fetch_add(bytes, Relaxed);
+        if self.all.bytes.fetch_add(bytes, Relaxed) + bytes > limits::UNREAD_BYTES_MAX {
+            self.all.make_room();
         }
         Charge { unread: self.clone(), bytes }
     }
@@ -77,8 +109,10 @@ impl Charge {
 
 impl Drop for Charge {
     fn drop(&mut self) {
-        self.unread.all_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
-        self.unread.own_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+        let Unread { all, bytes, went_on_at, .. } = &*self.unread;
+        all.bytes.fetch_sub(self.bytes, Relaxed);
+        bytes.fetch_sub(self.bytes, Relaxed);
+        went_on_at.store(all.ended.fetch_add(1, Relaxed) + 1, Relaxed);
     }
 }
 
@@ -95,15 +129,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_holds_more_than_its_share_is_closed_and_only_while_all_hold_too_much() {
-        let all = Arc::<AtomicUsize>::default();
-        let (greedy, modest) = (Unread::new(all.clone()), Unread::new(all.clone()));
-        let closed = || [&greedy, &modest].map(|unread| unread.too_much().now_or_never().is_some());
-        let mut held = vec![greedy.charge(limits::UNREAD_BYTES_MAX), greedy.call()];
-        assert_eq!(closed(), [false, false]);
-        held.extend([modest.call(), greedy.call()]);
-        assert_eq!(closed(), [true, false]);
+    fn who_holds_much_and_has_stalled_is_closed_and_not_who_needs_the_room() {
+        let all = Arc::default();
+        let [idle, busy, stalled] = [(); 3].map(|()| Unread::new(&all));
+        let closed = || [&idle, &busy, &stalled].map(|unread| unread.too_much().now_or_never().is_some());
+        let quarter = limits::UNREAD_BYTES_MAX / 4;
+        let mut held = vec![idle.call(), stalled.charge(quarter), busy.charge(2 * quarter)];
+        drop(busy.call());
+        assert_eq!(closed(), [false; 3]);
+        held.extend([busy.charge(quarter), busy.call()]);
+        assert_eq!(closed(), [false, false, true], "and nobody else, while its memory is on its way back");
         drop(held);
-        assert_eq!(all.load(Ordering::Relaxed), 0);
+        assert_eq!(all.bytes.load(Relaxed), 0);
     }
 }

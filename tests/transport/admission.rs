@@ -106,15 +106,15 @@ fn withheld(method: &str) -> http::Request<tonic::body::Body> {
         .unwrap()
 }
 
-/// Has so many batches under way on one connection, none of which comes whole.
-fn withhold(holding: &mut JoinSet<()>, connection: &Channel, calls: usize) {
+/// Has so many calls under way on one connection, none of which comes whole.
+fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize) {
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {
             // None is held longer than `limits::CALL_BODY_WITHIN`.
             loop {
                 std::future::poll_fn(|context| connection.poll_ready(context)).await.unwrap();
-                let _ = connection.call(withheld("SubmitBatch")).await;
+                let _ = connection.call(withheld(method)).await;
             }
         });
     }
@@ -125,7 +125,7 @@ async fn one_connection_that_withholds_its_batches_keeps_nobody_elses_out() {
     let mut node = start_with_series().await;
     let greedy = channel(&node.client_address).await;
     let mut holding = JoinSet::new();
-    withhold(&mut holding, &greedy, limits::BATCH_CALLS_MAX);
+    withhold(&mut holding, &greedy, "SubmitBatch", limits::BATCH_CALLS_MAX);
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
     let mut greedy = IssuanceServiceClient::new(greedy);
     let until = Instant::now() + PATIENCE;
@@ -150,7 +150,7 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
     };
     let mut holding = JoinSet::new();
     for _ in 0..limits::BATCH_CALLS_MAX / limits::CONNECTION_BATCH_CALLS_MAX {
-        withhold(&mut holding, &channel(&node.client_address).await, limits::CONNECTION_BATCH_CALLS_MAX);
+        withhold(&mut holding, &channel(&node.client_address).await, "SubmitBatch", limits::CONNECTION_BATCH_CALLS_MAX);
     }
     // Bad input, where it is read.
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
@@ -172,6 +172,28 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
     holding.shutdown().await;
     while is_full(node.client.submit_batch(none()).await.map(drop)) {}
     node.client.place_order(order("AAA", 3)).await.unwrap();
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn while_new_orders_find_no_place_batches_of_them_find_none_and_batches_of_payments_do() {
+    let mut node = start_with_series().await;
+    let mut holding = JoinSet::new();
+    withhold(&mut holding, &channel(&node.client_address).await, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX);
+    let mut is_shed = async |of: [Command; 2]| match node
+        .client
+        .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })
+        .await
+    {
+        Ok(told) => matches!(&told.get_ref().results[0].result, Some(Answer::Error(error)) if error.reason == "OVERLOADED"),
+        Err(status) => panic!("there is room to read it: {status:?}"),
+    };
+    let until = Instant::now() + PATIENCE;
+    while !is_shed([1, 2].map(|number| Command::PlaceOrder(order("AAA", number)))).await {
+        assert!(Instant::now() < until, "a batch goes before single orders");
+    }
+    assert!(!is_shed([1, 2].map(|number| Command::RecordPayment(payment(number)))).await);
+    holding.shutdown().await;
     node.stop().await;
 }
 
