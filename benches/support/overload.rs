@@ -19,8 +19,8 @@ const ROUNDS: usize = 3;
 /// Of a rush: more than HTTP/2 alone would hold back.
 const PORTAL_CONNECTIONS: usize = 32;
 const GATEWAY_CONNECTIONS: usize = 8;
-/// Of the peak.
-const CALLERS: usize = 256;
+/// Of the peak: nearly as many as are let in. Fewer make smaller log entries than a rush does, and find too little.
+const CALLERS: usize = 512;
 const PEAK_WINDOW: Duration = Duration::from_secs(10);
 /// Long enough for a steady state behind the moment in which the queues fill up.
 const RUSH_WINDOW: Duration = Duration::from_secs(20);
