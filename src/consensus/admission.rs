@@ -4,7 +4,7 @@
 //! Each class has a bound on what waits in *all* lines when a call comes, and the bounds are nested. So whenever a call of one class is
 //! let in, one of any higher class that came at that moment would be, too, of whatever size (a call is at most
 //! `BATCH_COMMANDS_MAX` commands beyond the bound). Money that shares a call with other commands is bounded as new orders are, so
-//! that nobody brings a thousand orders in by a payment beside them: whoever wants it to be shed last sends it alone.
+//! that nobody takes the room of payments for a thousand orders beside one: whoever wants it to be shed last sends it alone.
 //!
 //! A follower's batch is bounded at the leader by what is in it, whatever the follower says; what the leader sheds, the follower's
 //! callers are told at once. Coalesced orders and batches look the same there: both are bounded as new orders.

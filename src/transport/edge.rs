@@ -113,7 +113,7 @@ impl<N: LedgerNode> Edge<N> {
             self.inner.node.shed(class);
             return Err(Failure::new(Reason::Overloaded, format!("{others} are turned away, and new orders with them")));
         }
-        // A call of one order has found its place at the gate.
+        // A call of one order has found a place at the gate, that of an order or of a batch; what has money in it is left to the queue.
         let has_no_place = class == Class::Batch || (stream.is_some() && matches!(commands[..], [Command::PlaceOrder { .. }]));
         if has_no_place && !self.inner.room.has_for(Kind::NewOrder) {
             self.inner.node.shed(class);

@@ -185,8 +185,10 @@ where
         let served = inner.call(request.map(|body| Bounded::of_call(body, bytes_max, within).boxed()));
         let under_way = under_way.timed(within);
         Ok(async move {
-            let _under_way = under_way;
-            served.await
+            let Ok(answer) = served.await;
+            // Only a failure has its status before the end.
+            under_way.answered(!answer.headers().contains_key(Status::GRPC_STATUS));
+            Ok(answer)
         }
         .boxed())
     }
@@ -342,12 +344,12 @@ mod tests {
     #[test]
     fn after_orders_that_were_not_answered_in_time_fewer_are_let_in_and_as_many_payments() {
         let gate = gate([999; KINDS], [999; KINDS], Arc::default());
-        for _ in 0..2 * limits::NEW_ORDER_CALLS_MAX {
-            let mut hurried = request(PLACE_ORDER);
-            hurried.headers_mut().insert("grpc-timeout", "0n".parse().unwrap());
-            drop(gate.call(hurried, &BatchShare::default()));
-        }
-        let _orders: Vec<_> = (0..limits::NEW_ORDER_CALLS_MIN).map(|_| comes_in(&gate, PLACE_ORDER)).collect();
+        let orders = |count| (0..count).map(|_| comes_in(&gate, PLACE_ORDER)).collect::<Vec<_>>();
+        let given_up = orders(limits::NEW_ORDER_CALLS_MAX);
+        // Nothing here depends on how much longer it takes.
+        std::thread::sleep(2 * limits::NEW_ORDER_ANSWER_TARGET);
+        drop(given_up);
+        let _half = orders(limits::NEW_ORDER_CALLS_MAX / 2);
         assert_eq!(refusal(&gate, PLACE_ORDER).code(), Code::ResourceExhausted);
         let _money: Vec<_> = (0..limits::NEW_ORDER_CALLS_MAX).map(|_| comes_in(&gate, RECORD_PAYMENT)).collect();
     }

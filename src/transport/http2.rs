@@ -112,7 +112,7 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
 struct Pass {
     /// The call that came last, until it has its answer.
     is_refused: AtomicBool,
-    /// Any of its calls was.
+    /// Any of its calls was, at once.
     has_refused: AtomicBool,
     /// Nothing is written yet.
     holds: AtomicBool,

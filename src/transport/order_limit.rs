@@ -2,7 +2,7 @@
 //!
 //! By Little's law each one beyond those only makes all wait longer, their payments too, which share log entries with them. No fixed
 //! number fits every machine, so it follows the answers: one that is quicker than the target raises it, a slower one lowers it, each by
-//! half an order at most. An election or a disk that pauses thus halves it at worst, and as many quick answers take that back.
+//! half an order at most. Those who waited through an election thus halve it at worst, and as many quick answers take that back.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -28,11 +28,11 @@ impl OrderLimit {
     }
 
     /// An order has had its answer, or was given up. One that takes half of its caller's `deadline` is slow, too: else all would wait
-    /// for just too long.
-    pub(super) fn ended(&self, took: Duration, deadline: Duration) {
-        let target = limits::NEW_ORDER_ANSWER_TARGET.min(deadline / 2);
-        let down = if took >= 2 * target { 2 * STEP as u128 } else { STEP as u128 * took.as_nanos() / target.as_nanos() };
-        let down = usize::try_from(down).expect("at most two steps");
+    /// for just too long. One that was not served shows no room, however soon it ended.
+    pub(super) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
+        let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
+        let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
+        let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
         let (least, most) = (limits::NEW_ORDER_CALLS_MIN * PARTS, limits::NEW_ORDER_CALLS_MAX * PARTS);
         let _never_fails = self.0.fetch_update(Relaxed, Relaxed, |limit| Some((limit + STEP - down).clamp(least, most)));
     }
@@ -48,7 +48,7 @@ mod tests {
     fn settled(limit: &OrderLimit, each_us: u64, deadline: Duration) -> usize {
         for _ in 0..100 {
             let let_in = limit.get();
-            (0..let_in).for_each(|_| limit.ended(Duration::from_micros(each_us * let_in as u64), deadline));
+            (0..let_in).for_each(|_| limit.ended(Duration::from_micros(each_us * let_in as u64), deadline, true));
         }
         limit.get()
     }
@@ -68,9 +68,19 @@ mod tests {
     }
 
     #[test]
+    fn calls_that_fail_at_once_move_it_neither_way_whatever_their_deadline() {
+        let limit = OrderLimit::default();
+        let before = settled(&limit, 2_000, PATIENT);
+        for deadline in [Duration::ZERO, PATIENT] {
+            (0..1_000).for_each(|_| limit.ended(Duration::from_millis(1), deadline, false));
+            assert_eq!(limit.get(), before);
+        }
+    }
+
+    #[test]
     fn one_pause_that_all_have_waited_for_halves_it_at_worst() {
         let limit = OrderLimit::default();
-        (0..limit.get()).for_each(|_| limit.ended(PATIENT, PATIENT));
+        (0..limit.get()).for_each(|_| limit.ended(PATIENT, PATIENT, false));
         assert_eq!(limit.get(), limits::NEW_ORDER_CALLS_MAX / 2);
     }
 }

@@ -126,7 +126,7 @@ impl Room {
         let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
         let all = self.all_under_way.fetch_add(1, Ordering::Relaxed);
         let own = self.under_way[kind as usize].fetch_add(1, Ordering::Relaxed);
-        let under_way = UnderWay { room: self.clone(), kind, share: None, timed: None };
+        let under_way = UnderWay { room: self.clone(), kind, share: None, timed: None, was_served: false };
         (!is_shed && self.is_within(kind, all, own)).then_some(under_way)
     }
 
@@ -154,6 +154,7 @@ pub(super) struct UnderWay {
     share: Option<BatchShare>,
     /// Of a new order that was let in: when, and how long its caller waits.
     timed: Option<(Instant, Duration)>,
+    was_served: bool,
 }
 
 /// The batches that one connection has under way.
@@ -165,6 +166,10 @@ impl UnderWay {
     pub(super) fn timed(mut self, deadline: Duration) -> Self {
         self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
         self
+    }
+
+    pub(super) fn answered(mut self, was_served: bool) {
+        self.was_served = was_served;
     }
 
     /// `None`: it is one batch more than its connection may have.
@@ -182,7 +187,7 @@ impl Drop for UnderWay {
         self.room.under_way[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
         self.room.all_under_way.fetch_sub(1, Ordering::Relaxed);
         if let Some((came, deadline)) = self.timed {
-            self.room.order_limit.ended(came.elapsed(), deadline);
+            self.room.order_limit.ended(came.elapsed(), deadline, self.was_served);
         }
         if let Some(share) = &self.share {
             share.0.fetch_sub(1, Ordering::Relaxed);

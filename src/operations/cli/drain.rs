@@ -28,9 +28,9 @@ pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     set(global, address, true, format!("stampede drain {node}")).await?;
     loop {
         // Again and again: another may have been drained at the same moment, or have died since.
-        let (_, all) = find(global, node).await?;
+        let all = find(global, node).await.map(|(_, all)| all).unwrap_or_default();
         // 0: an election is under way, which it may win.
-        let leader = all.iter().find(|status| status.node_id == node).map_or(0, |status| status.leader_id);
+        let leader = all.iter().find(|status| status.node_id == node && status.draining).map_or(0, |status| status.leader_id);
         if ![0, node].contains(&leader) && can_do_without(node, &all).is_ok() {
             let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
             output::print_record(global.output, told);
@@ -38,7 +38,7 @@ pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
         }
         if Instant::now() >= deadline {
             let message =
-                format!("node {node} is drained, but not to be stopped: it still leads, or the others are no sound majority");
+                format!("node {node} was drained, but is not to be stopped: it was not seen to follow a sound majority");
             return Err(Failure::new(
                 Code::Failed,
                 message,
