@@ -43,7 +43,7 @@ fn completion_knows_the_commands_in_the_words_of_each_shell() {
 #[test]
 fn the_manual_has_a_page_for_each_command_and_the_exit_codes() {
     let page = generated(&["man"]);
-    assert!(page.contains(".TH stampede 1") && page.contains("one more loss stops it"), "{page}");
+    assert!(page.contains(".TH stampede 1") && page.contains("11 works, but lacks a voter"), "{page}");
     let folder = tempfile::tempdir().unwrap();
     generated(&["man", "--dir", folder.path().to_str().unwrap()]);
     for name in ["stampede.1", "stampede-health.1", "stampede-member-replace.1", "stampede-debug-bundle.1"] {

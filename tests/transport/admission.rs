@@ -129,9 +129,12 @@ async fn one_connection_that_withholds_its_batches_keeps_nobody_elses_out() {
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
     let mut greedy = IssuanceServiceClient::new(greedy);
     let until = Instant::now() + PATIENCE;
-    while greedy.submit_batch(none()).await.unwrap_err().code() != Code::ResourceExhausted {
+    // Those beyond its share are counted as they are turned away. A call that asked sooner would take a place from those that hold them.
+    while node.calls.submit_batch.started() < (limits::BATCH_CALLS_MAX - limits::CONNECTION_BATCH_CALLS_MAX) as u64 {
         assert!(Instant::now() < until, "it may have as many under way as it likes");
+        tokio::task::yield_now().await;
     }
+    assert_eq!(greedy.submit_batch(none()).await.unwrap_err().code(), Code::ResourceExhausted);
     node.client.place_order(order("AAA", 1)).await.unwrap();
     // It was read, and is bad input.
     assert_eq!(node.client.submit_batch(none()).await.unwrap_err().code(), Code::InvalidArgument);
