@@ -21,6 +21,7 @@ use support::load::{self, Buyer};
 use support::overload::overload;
 use support::restarts;
 use support::scrape::scrape;
+use support::unsent::was_never_sent;
 
 /// As the nodes have: the client shares their cores, and should take as little of them as it can.
 #[global_allocator]
@@ -163,7 +164,7 @@ impl Acknowledgements {
                             break;
                         }
                         // A node that is down takes no connection: nothing was sent, and nobody was let down.
-                        if !matches!(&answer, Ok(Err(status)) if load::was_never_sent(status)) {
+                        if !matches!(&answer, Ok(Err(status)) if was_never_sent(status)) {
                             not_ok.fetch_add(1, Ordering::Relaxed);
                             eprintln!("let down by node {}: {answer:?}", at + 1);
                         }

@@ -6,3 +6,5 @@ pub mod load;
 pub mod overload;
 pub mod restarts;
 pub mod scrape;
+#[path = "../../tests/cluster/unsent.rs"]
+pub mod unsent;

@@ -15,6 +15,7 @@ use tonic::transport::Channel;
 use super::cluster::Cluster;
 use super::failed::Failed;
 use super::load::{self, Buyer};
+use super::unsent::was_never_sent;
 
 const ROUNDS: usize = 10;
 /// Between two buyers, whatever became of those before: 500 a second.
@@ -61,7 +62,7 @@ impl Balancer {
             }
             match Client::new(channel.clone()).place_order(Buyer::order()).await {
                 Ok(_) => return Ok(()),
-                Err(status) if load::was_never_sent(&status) => {}
+                Err(status) if was_never_sent(&status) => {}
                 Err(status) => return Err(Failed::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
             }
         }

@@ -8,6 +8,7 @@ use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Clien
 use tonic::transport::Endpoint;
 
 use crate::harness::{Cluster, until};
+use crate::unsent::was_never_sent;
 
 /// Buyers at each node.
 const BUYERS_PER_NODE: usize = 4;
@@ -30,22 +31,11 @@ async fn buy(address: String, sales: Arc<Sales>) -> Result<(), tonic::Status> {
         match client.place_order(request).await {
             Ok(_) => drop(sales.acknowledged.fetch_add(1, Relaxed)),
             // No connection: nothing was sent, and this node has gone. Its clients go elsewhere.
-            Err(status) if is_gone(&status) => return Ok(()),
+            Err(status) if was_never_sent(&status) => return Ok(()),
             Err(status) => return Err(status),
         }
     }
     Ok(())
-}
-
-fn is_gone(status: &tonic::Status) -> bool {
-    let mut cause: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(status);
-    while let Some(error) = cause {
-        if error.downcast_ref::<std::io::Error>().is_some_and(|io| io.kind() == std::io::ErrorKind::ConnectionRefused) {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
 }
 
 #[test]
@@ -84,12 +74,15 @@ impl Load {
         until("orders are acknowledged", || self.sales.acknowledged.load(Relaxed) >= target);
     }
 
-    fn end(self) {
+    fn end(self, cluster: &Cluster) {
         self.sales.is_over.store(true, Relaxed);
         for buyer in self.buyers {
             let ended = self.runtime.block_on(buyer).unwrap();
             assert!(ended.is_ok(), "{ended:?}");
         }
+        until("the nodes have applied the same", || cluster.same_digest());
+        let placed = cluster.figure(1, "stampede_orders{state=\"awaiting_payment\"}");
+        assert_eq!(placed, Some(self.sales.acknowledged.load(Relaxed)), "what was not acknowledged did nothing");
     }
 }
 
@@ -111,7 +104,7 @@ fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_
         load.at(&cluster.client_address(node));
     }
     load.until_sold(ORDERS_EACH_SIDE);
-    load.end();
+    load.end(&cluster);
     let log = cluster.log(leader);
     assert!(log.contains("\"event\":\"leadership_handed_over\""), "{log}");
 }
@@ -138,5 +131,5 @@ fn a_drained_leader_has_handed_over_is_not_ready_and_fails_no_call() {
 
     cluster.json(None, &["undrain", &leader.to_string()]);
     until("it is ready", || cluster.http(leader, "/readyz").is_some_and(|(code, _)| code == 200));
-    load.end();
+    load.end(&cluster);
 }

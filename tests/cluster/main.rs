@@ -23,4 +23,5 @@ mod rejoin;
 mod september_2024;
 mod start;
 mod supervised;
+mod unsent;
 mod wrong_disks;
