@@ -75,15 +75,25 @@ mod tests {
         assert_eq!(ports.len(), 8 * usize::from(NODES_MAX * PER_NODE));
     }
 
+    /// Behind the range: no other test takes them meanwhile.
+    const OWN_BLOCKS: [u16; 2] = [LAST_PORT, LAST_PORT + PER_BLOCK];
+
     #[test]
-    fn a_block_is_free_when_its_drill_is_gone_and_not_while_a_strangers_port_is_in_it() {
-        let Claim { ports, _first } = claim(1).unwrap();
-        let first = _first.local_addr().unwrap().port();
-        assert!(claim_block(first, 1).is_none(), "it is claimed");
-        drop(_first);
-        let stranger = TcpListener::bind((Ipv4Addr::LOCALHOST, ports[0].metrics)).unwrap();
-        assert!(claim_block(first, 1).is_none(), "somebody is in it");
-        drop(stranger);
-        assert!(claim_block(first, 1).is_some());
+    fn a_block_is_not_free_while_a_strangers_port_is_in_it() {
+        let _stranger = TcpListener::bind((Ipv4Addr::LOCALHOST, OWN_BLOCKS[0] + PER_NODE)).unwrap();
+        assert!(claim_block(OWN_BLOCKS[0], 1).is_none());
+    }
+
+    #[test]
+    fn a_block_is_free_when_its_drill_is_gone() {
+        let claim = claim_block(OWN_BLOCKS[1], 1).unwrap();
+        assert!(claim_block(OWN_BLOCKS[1], 1).is_none(), "it is claimed");
+        drop(claim);
+        // A process that another test is starting has a copy of each socket until its `exec`.
+        let dropped = std::time::Instant::now();
+        while claim_block(OWN_BLOCKS[1], 1).is_none() {
+            assert!(dropped.elapsed().as_secs() < 30, "it stays claimed");
+            std::thread::yield_now();
+        }
     }
 }
