@@ -66,14 +66,17 @@ pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 pub const LEDGER_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
 pub const LEDGER_WRITE_BUFFERS: i32 = 3;
 /// Flushed write buffers that are merged into the rest at once, or fewer if they have 256 MiB (RocksDB's own bound). Each merge
-/// rewrites a whole level, and every look-up of an id that is not remembered asks the filter of each.
-pub const LEDGER_COMPACTION_FILES: i32 = 16;
+/// rewrites a whole level, and every look-up of an id that is not remembered asks the filter of each. Full ones reach the one
+/// bound about when they reach the other; of the small ones that snapshots leave no more are to pile up.
+pub const LEDGER_COMPACTION_FILES: i32 = 8;
+/// Bytes of a merged table. Each is kept open, and a ledger never shrinks.
+pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
 /// How old a file is before it is written anew only to drop what reads still needed when it was written. At once, that took a node with
 /// little of a core longer than the flush before it, in the middle of a rush; and a day later it may be in the next.
 pub const LEDGER_REWRITE_AFTER: Duration = Duration::from_secs(12 * 60 * 60);
 /// From so many on the ledger's writes are slowed down, and then stopped, until they are merged.
-pub const LEDGER_FILES_SLOW: i32 = 2 * LEDGER_COMPACTION_FILES;
-pub const LEDGER_FILES_MAX: i32 = 3 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_FILES_SLOW: i32 = 4 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
 pub const LEDGER_BLOCK_CACHE_BYTES: usize = 128 * 1024 * 1024;
 /// Share of a write buffer for its bloom filter: most look-ups are of ids that are new.
 pub const LEDGER_WRITE_BUFFER_BLOOM_SHARE: f64 = 0.05;
@@ -92,7 +95,7 @@ pub const RECENT_DIGESTS_MAX: usize = 4_096;
 /// What RocksDB has written to a file is handed to the disk after so many bytes: a sync of the log must not wait behind the
 /// whole write buffer that the kernel kept for later.
 pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
-/// Table files that each store keeps open; more are opened when they are read. At 64 MiB each, 250 million orders.
+/// Table files that each store keeps open; more are opened when they are read. Of the ledger 256 GiB.
 pub const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
 /// Diagnostics that RocksDB writes for people, each store.
 pub const ROCKSDB_INFO_LOGS: usize = 3;

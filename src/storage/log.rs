@@ -36,6 +36,7 @@ use rocksdb::{
 
 use super::codec::corrupt;
 use super::files::{io, rocks};
+use super::log_sweeper::Sweeper;
 use super::{
     LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, StoreFigures, StoreReport, Vote, WriteDone,
     crash_point, keys,
@@ -98,7 +99,8 @@ impl RocksLog {
         let (queue, jobs) = sync_channel(limits::LOG_QUEUE_WRITES_MAX);
         let times = Arc::<LogTimes>::default();
         let next = state.last.map_or(0, |last| last.index + 1);
-        let writer = Writer { db: Arc::clone(&db), times: Arc::clone(&times), next, failed: None };
+        let sweeper = Sweeper::start(Arc::clone(&db))?;
+        let writer = Writer { db: Arc::clone(&db), times: Arc::clone(&times), sweeper, next, failed: None };
         let thread = std::thread::Builder::new().name("log-writer".to_owned());
         let writer = thread.spawn(move || writer.run(&jobs)).map_err(io("start the log writer"))?;
         Ok(Self { shared: Arc::new(Shared { db, times, queue: Some(queue), writer: Some(writer) }) })
@@ -186,6 +188,7 @@ impl Drop for Shared {
 struct Writer {
     db: Arc<DB>,
     times: Arc<LogTimes>,
+    sweeper: Sweeper,
     /// Index that the next record must have.
     next: u64,
     failed: Option<StorageError>,
@@ -207,8 +210,10 @@ impl Writer {
             }
             let result = self.failed.clone().map_or(Ok(()), Err);
             for queued in group {
-                if result.is_ok() && matches!(queued.write, LogWrite::Append(_)) {
-                    self.times.persist_us.record_us(queued.queued_at.elapsed());
+                match (&result, &queued.write) {
+                    (Ok(()), LogWrite::Append(_)) => self.times.persist_us.record_us(queued.queued_at.elapsed()),
+                    (Ok(()), LogWrite::Purge { through }) => self.sweeper.purged(through.index),
+                    _ => {}
                 }
                 (queued.done)(result.clone());
             }

@@ -19,6 +19,7 @@ mod files;
 pub mod keys;
 pub mod ledger;
 pub mod log;
+mod log_sweeper;
 mod report;
 pub mod snapshot;
 

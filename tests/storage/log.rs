@@ -103,6 +103,21 @@ async fn purged_records_are_gone_and_the_log_says_so() {
 }
 
 #[tokio::test]
+async fn a_purge_gives_room_back_though_nothing_more_is_written() {
+    let dir = tempfile::tempdir().unwrap();
+    let full_bytes = in_a_table(dir.path()).metadata().unwrap().len();
+    let log = open(dir.path());
+    write(&log, LogWrite::Purge { through: position(1_997) }).unwrap();
+    let purged = std::time::Instant::now();
+    while log.figures().unwrap().tables_bytes > full_bytes / 4 {
+        assert!(purged.elapsed().as_secs() < 30, "the table stays");
+        std::thread::yield_now();
+    }
+    drop(log);
+    assert_eq!(read(&open(dir.path()), 0..2_000).await, [1_998, 1_999]);
+}
+
+#[tokio::test]
 async fn after_a_failed_write_every_later_one_fails() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());

@@ -13,6 +13,10 @@ use crate::storage::{StorageError, crash_point};
 
 const CURRENT: &str = "CURRENT";
 
+/// Blocks of tables that are gone leave the cache with them: else a node's memory grows for hours with what nobody can read. The value is
+/// RocksDB's for "always" (`options.h`).
+const UNCACHE_MERGED_TABLES: (&str, &str) = ("uncache_aggressiveness", "10000");
+
 /// Of the generation that a new ledger begins with.
 const FIRST: u64 = 1;
 
@@ -75,9 +79,10 @@ impl Generation {
         let mut options = options();
         options.create_if_missing(create);
         let db = DB::open(&options, &dir).map_err(rocks("open the ledger"))?;
-        // An option without a function of its own here.
+        // Options without a function of their own here.
         let rewritten_after_s = limits::LEDGER_REWRITE_AFTER.as_secs().to_string();
-        db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s)]).map_err(rocks("set up the ledger"))?;
+        db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s), UNCACHE_MERGED_TABLES])
+            .map_err(rocks("set up the ledger"))?;
         sync_dir(&dir)?;
         sync_dir(ledger_dir)?;
         Ok(Self { number, dir, db: Some(db), retired: AtomicBool::new(false) })
@@ -155,6 +160,7 @@ fn options() -> Options {
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_wal_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
+    options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
     options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_FILES_SLOW);
     options.set_level_zero_stop_writes_trigger(limits::LEDGER_FILES_MAX);
     options.set_memtable_prefix_bloom_ratio(limits::LEDGER_WRITE_BUFFER_BLOOM_SHARE);
