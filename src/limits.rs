@@ -191,10 +191,11 @@ pub const CALLS_STAMPING_MAX: usize = 7_168;
 pub const CALLS_READ_MAX: usize = 6_144;
 /// The same, when a new order, a batch or a stream comes.
 pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
-/// Batch calls that are under way on a node: at `CLIENT_MESSAGE_BYTES_MAX` each, 256 MiB. A few fill the queue.
-pub const BATCH_CALLS_MAX: usize = 64;
-/// The same, of one connection: also enough to fill the queue, and a few such connections still leave room to the others.
-pub const CONNECTION_BATCH_CALLS_MAX: usize = 16;
+/// Bytes that have come of the batch calls under way on a node, from which on no batch is let in, and no new order: hundreds of full
+/// ones, of which a few fill the queue.
+pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
+/// The same, from which on those that were let in and are still coming are turned away.
+pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
 /// Streams of batches that are open on a node: one message of each may lie here half.
 pub const STREAM_CALLS_MAX: usize = 64;
 /// Bytes of a call on the client port that is no batch; all have less than 1 KiB.

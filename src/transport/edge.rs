@@ -108,7 +108,7 @@ impl<N: LedgerNode> Edge<N> {
     ) -> Result<Submitted, Failure> {
         let class = Class::of(&commands);
         if class.is_below_reads()
-            && let Some(others) = self.turned_away(stream.is_some())
+            && let Some(others) = self.turned_away()
         {
             self.inner.node.shed(class);
             return Err(Failure::new(Reason::Overloaded, format!("{others} are turned away, and new orders with them")));
@@ -132,13 +132,13 @@ impl<N: LedgerNode> Edge<N> {
         })
     }
 
-    /// What finds no room now, and stands above new orders. A batch of a call of its own has found it.
-    fn turned_away(&self, is_on_stream: bool) -> Option<&'static str> {
+    /// What finds no room now, and stands above new orders.
+    fn turned_away(&self) -> Option<&'static str> {
         let room = &self.inner.room;
         let full = [
             (self.inner.reads.is_full(), "reads"),
             (!room.has_for(Kind::Notice), "payment gateways' notices"),
-            (is_on_stream && !room.has_for(Kind::Batch), "batches"),
+            (!room.has_for(Kind::Batch), "batches"),
         ];
         full.into_iter().find_map(|(is_full, what)| is_full.then_some(what))
     }

@@ -7,7 +7,7 @@
 //!
 //! The order is that of admission: all calls together have a bound for each class, nested, so that payments are turned away last,
 //! and no new order is let in while a read or a payment is not. New orders, batches and streams have bounds of their own besides.
-//! What is in a batch, nobody knows before it is read: while batches are turned away, new orders are, too (`room` has the exception).
+//! What is in a batch, nobody knows before it is read: while batches are turned away, new orders are, too.
 //!
 //! Orders are not all told the same time to come back: portals that heed it would come back all at once, and leave the node idle
 //! until then.
@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::FutureExt;
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, Full};
 use hyper::{HeaderMap, Request, Response};
 use tokio::sync::Semaphore;
 use tonic::body::Body;
@@ -35,7 +35,7 @@ use crate::transport::deadline;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::http2::{Answer, without_body};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::room::{BatchShare, KINDS, Kind, Room};
+use crate::transport::room::{KINDS, Kind, Room, UnderWay};
 
 pub(super) const SERVICE: &str = "/stampede.v1.IssuanceService/";
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
@@ -156,11 +156,10 @@ impl Shared {
 
 impl<S> Gate<S>
 where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone,
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
-    /// `share`: of the connection that brought it.
-    pub(super) fn call<B>(&self, request: Request<B>, share: &BatchShare) -> Answer
+    pub(super) fn call<B>(&self, request: Request<B>) -> Answer
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
@@ -170,19 +169,22 @@ where
         if kind == Kind::NewOrder && (self.shared.door.refuses_new_orders)() {
             return self.refuse(self.shared.refused_disk_low(method), request.into_body());
         }
-        let Some(under_way) = self.shared.room.enter(kind).and_then(|under_way| under_way.within(share)) else {
+        let Some(under_way) = self.shared.room.enter(kind) else {
             let headers = self.shared.refused(kind, method);
             // A stream goes on until it is answered.
             return if kind == Kind::Stream { Err(headers) } else { self.refuse(headers, request.into_body()) };
         };
-        let (request, mut inner) = (request.map(Body::new), self.inner.clone());
+        let request = request.map(Body::new);
+        if kind == Kind::Batch {
+            return Ok(self.clone().batch(request, under_way).boxed());
+        }
+        let mut inner = self.inner.clone();
         if kind == Kind::Stream {
             // It goes on when its answer has begun.
             return Ok(inner.call(request.map(|body| Bounded::of_stream(body, under_way).boxed())).boxed());
         }
-        let bytes_max = if kind == Kind::Batch { limits::CLIENT_MESSAGE_BYTES_MAX } else { limits::CALL_BYTES_MAX };
         let within = deadline::of_body(request.headers());
-        let served = inner.call(request.map(|body| Bounded::of_call(body, bytes_max, within).boxed()));
+        let served = inner.call(request.map(|body| Bounded::of_call(body, limits::CALL_BYTES_MAX, within).boxed()));
         let under_way = under_way.timed(within);
         Ok(async move {
             let Ok(answer) = served.await;
@@ -191,6 +193,29 @@ where
             Ok(answer)
         }
         .boxed())
+    }
+
+    /// Passed on when it is whole: tonic would set aside what a batch says that it has, before it has come.
+    async fn batch(mut self, request: Request<Body>, mut under_way: UnderWay) -> Result<Response<Body>, Infallible> {
+        let (head, body) = request.into_parts();
+        let mut body = Bounded::of_call(body, limits::CLIENT_MESSAGE_BYTES_MAX, deadline::of_body(&head.headers));
+        let mut whole = Vec::new();
+        while let Some(frame) = body.frame().await {
+            let piece = match frame {
+                Ok(frame) => frame.into_data().unwrap_or_default(),
+                Err(status) => return Ok(status.into_http()),
+            };
+            if !under_way.grows_by(piece.len()) {
+                drop((whole, piece, under_way));
+                let refusal = self.refuse(self.shared.refused(Kind::Batch, "SubmitBatch"), body);
+                return match refusal {
+                    Ok(behind_the_rest) => behind_the_rest.await,
+                    Err(headers) => Ok(without_body(headers)),
+                };
+            }
+            whole.extend_from_slice(&piece);
+        }
+        self.inner.call(Request::from_parts(head, Body::new(Full::new(Bytes::from(whole))))).await
     }
 
     /// With the whole request behind it: an answer to half of one resets the call, and whoever sends the rest too late loses the
@@ -248,7 +273,7 @@ mod tests {
     }
 
     fn call(gate: &Gate<Silent>, path: &str) -> Answer {
-        gate.call(request(path), &BatchShare::default())
+        gate.call(request(path))
     }
 
     const PLACE_ORDER: &str = "/stampede.v1.IssuanceService/PlaceOrder";
@@ -331,7 +356,7 @@ mod tests {
         let comes = tokio_stream::wrappers::UnboundedReceiverStream::new(comes);
         let body = http_body_util::StreamBody::new(comes.map(|bytes| Ok::<_, Status>(hyper::body::Frame::data(bytes))));
         let late = Request::builder().uri(SUBMIT_BATCH).body(Body::new(body)).unwrap();
-        let mut told = gate.call(late, &BatchShare::default()).unwrap_or_else(|_| panic!("nothing has come yet"));
+        let mut told = gate.call(late).unwrap_or_else(|_| panic!("nothing has come yet"));
         // More than a call of one command may have.
         for _ in 0..3 {
             send.send(Bytes::from_static(&[0; limits::CALL_BYTES_MAX])).unwrap();
@@ -362,6 +387,21 @@ mod tests {
         assert_eq!(refusal(&gate, PLACE_ORDER).code(), Code::ResourceExhausted, "there may be payments in the batch");
         let _money = comes_in(&gate, RECORD_PAYMENT);
         drop(batch);
+        let _order = comes_in(&gate, PLACE_ORDER);
+    }
+
+    #[test]
+    fn of_batches_that_were_let_in_together_so_many_bytes_are_kept_and_no_order_gets_in_while_one_is_not() {
+        let gate = gate([999; KINDS], [999; KINDS], Arc::default());
+        let largest = Bytes::from(vec![0; limits::CLIENT_MESSAGE_BYTES_MAX]);
+        let batch = || gate.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
+        let mut kept: Vec<_> = (0..limits::BATCHES_BYTES_MAX / largest.len()).map(|_| batch()).collect();
+        let one_more = batch();
+        assert!(kept.iter_mut().all(|read| read.now_or_never().is_none()));
+        let Ok(told) = one_more.now_or_never().expect("it is answered");
+        assert_eq!(Status::from_header_map(told.headers()).unwrap().code(), Code::ResourceExhausted);
+        assert_eq!(refusal(&gate, PLACE_ORDER).code(), Code::ResourceExhausted);
+        drop(kept);
         let _order = comes_in(&gate, PLACE_ORDER);
     }
 

@@ -28,17 +28,15 @@ use tonic::body::Body;
 
 use crate::limits;
 use crate::transport::incoming::Connection;
-use crate::transport::room::BatchShare;
 use crate::transport::unread::Unread;
 
 /// `Err`: the call is refused, and these headers are all of its answer.
 pub(super) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
-/// Takes connections until `stopped`, then no new calls, and returns when those under way are answered. `answer` is told which share
-/// of the batches is the connection's.
+/// Takes connections until `stopped`, then no new calls, and returns when those under way are answered.
 pub(super) async fn serve(
     incoming: impl Stream<Item = Connection>,
-    answer: impl Fn(Request<Incoming>, &BatchShare) -> Answer + Clone + Send + 'static,
+    answer: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
     let (under_way, unread) = (GracefulShutdown::new(), Arc::default());
@@ -60,11 +58,11 @@ fn run<A>(
     under_way: &GracefulShutdown,
 ) -> impl Future<Output = ()> + Send + use<A>
 where
-    A: Fn(Request<Incoming>, &BatchShare) -> Answer + Send + 'static,
+    A: Fn(Request<Incoming>) -> Answer + Send + 'static,
 {
-    let (pass, share) = (Arc::<Pass>::default(), BatchShare::default());
+    let pass = Arc::<Pass>::default();
     let (calls, charged) = (pass.clone(), unread.clone());
-    let service = service_fn(move |request| match answer(request, &share) {
+    let service = service_fn(move |request| match answer(request) {
         Ok(served) => {
             let charge = charged.call();
             Either::Left(served.map_ok(|response| response.map(|body| charge.until_read(body))))
@@ -259,7 +257,7 @@ mod tests {
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
     /// Its callers, what stops it, and its end.
-    async fn port(answer: impl Fn(Request<Incoming>, &BatchShare) -> Answer + Clone + Send + 'static) -> Port {
+    async fn port(answer: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
@@ -279,7 +277,7 @@ mod tests {
         const ANSWERS_MAX: usize = 32;
         let long = bytes::Bytes::from(vec![0; limits::UNREAD_BYTES_MAX / ANSWERS_MAX]);
         let (mut callers, _stop, _served) =
-            port(move |_, _| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
+            port(move |_| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
         for _ in 0..ANSWERS_MAX + 8 {
             callers.send_request(call("/")).await.unwrap().collect().await.unwrap();
         }
@@ -305,7 +303,7 @@ mod tests {
         let (connection, mut caller) = connection_and_its_other_end().await;
         caller.write_all(&sent).await.unwrap();
         let under_way = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_, _| Err(HeaderMap::new()), Unread::new(&Arc::default()), &under_way));
+        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), Unread::new(&Arc::default()), &under_way));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();
@@ -318,7 +316,7 @@ mod tests {
     async fn who_is_refused_is_told_so_while_others_are_served_and_a_stop_waits_for_those() {
         let (begun, go_on) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         let (begins, waits) = (begun.clone(), go_on.clone());
-        let (mut callers, stop, served) = port(move |request, _| {
+        let (mut callers, stop, served) = port(move |request| {
             if request.uri().path() == "/full" {
                 return Err(HeaderMap::from_iter([("grpc-status".parse().unwrap(), "8".parse().unwrap())]));
             }

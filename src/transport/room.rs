@@ -1,8 +1,8 @@
 //! How many calls are under way, by kind, and whether there is room for one more.
 //!
 //! The bounds of all calls together are nested (`gate`). No new order comes in while a gateway's notice is turned away, or a batch, in
-//! which there may be payments: neither by a call of its own nor on a stream that is open already. A batch beyond its own connection's
-//! share is the exception: else one connection whose batches never come whole would keep out everybody's orders. (Four together do.)
+//! which there may be payments: neither by a call of its own nor on a stream that is open already. So batches are bounded by the bytes
+//! that have come of them, and not by their number: many small ones, or slow ones, would keep out everybody's orders.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -61,10 +61,9 @@ impl Kind {
             Self::NewOrder => {
                 format!("as many new orders are under way as are answered in time ({own_max} at most), or too many other calls")
             }
-            Self::Batch => format!(
-                "{own_max} batches are under way already, or {} on this connection, or as many other calls as may be beside them",
-                limits::CONNECTION_BATCH_CALLS_MAX
-            ),
+            Self::Batch => {
+                format!("batches of {} bytes are under way already, or as many calls as may be", limits::BATCHES_BYTES_HIGH)
+            }
             Self::Stream => format!("{own_max} streams are open already, or as many calls under way as may be beside them"),
             Self::Notice => format!("{own_max} notices are under way already, or as many other calls as may be beside them"),
         }
@@ -95,7 +94,7 @@ const BOUNDS: Bounds = {
             CALLS_MAX,
             CALLS_MAX,
             limits::NEW_ORDER_CALLS_MAX,
-            limits::BATCH_CALLS_MAX,
+            CALLS_MAX,
             limits::STREAM_CALLS_MAX,
             limits::WEBHOOK_NOTICES_MAX,
         ],
@@ -107,6 +106,7 @@ pub(super) struct Room {
     bounds: Bounds,
     under_way: [AtomicUsize; KINDS],
     all_under_way: AtomicUsize,
+    batches_bytes: AtomicUsize,
     order_limit: OrderLimit,
 }
 
@@ -118,7 +118,13 @@ impl Default for Room {
 
 impl Room {
     pub(super) fn with(bounds: Bounds) -> Self {
-        Self { bounds, under_way: Default::default(), all_under_way: AtomicUsize::new(0), order_limit: OrderLimit::default() }
+        Self {
+            bounds,
+            under_way: Default::default(),
+            all_under_way: AtomicUsize::new(0),
+            batches_bytes: AtomicUsize::new(0),
+            order_limit: OrderLimit::default(),
+        }
     }
 
     /// `None`: there is none.
@@ -126,7 +132,7 @@ impl Room {
         let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
         let all = self.all_under_way.fetch_add(1, Ordering::Relaxed);
         let own = self.under_way[kind as usize].fetch_add(1, Ordering::Relaxed);
-        let under_way = UnderWay { room: self.clone(), kind, share: None, timed: None, was_served: false };
+        let under_way = UnderWay { room: self.clone(), kind, batch_bytes: 0, timed: None, was_served: false };
         (!is_shed && self.is_within(kind, all, own)).then_some(under_way)
     }
 
@@ -136,8 +142,12 @@ impl Room {
     }
 
     fn is_within(&self, kind: Kind, all: usize, own: usize) -> bool {
-        let is_in_time = kind != Kind::NewOrder || own < self.order_limit.get();
-        is_in_time && all < self.bounds.all_max[kind as usize] && own < self.bounds.own_max[kind as usize]
+        let fits = match kind {
+            Kind::NewOrder => own < self.order_limit.get(),
+            Kind::Batch => self.batches_bytes.load(Ordering::Relaxed) < limits::BATCHES_BYTES_HIGH,
+            _ => true,
+        };
+        fits && all < self.bounds.all_max[kind as usize] && own < self.bounds.own_max[kind as usize]
     }
 
     /// Why one of the kind is turned away.
@@ -150,16 +160,11 @@ impl Room {
 pub(super) struct UnderWay {
     room: Arc<Room>,
     kind: Kind,
-    /// That it counts in, if it is a batch.
-    share: Option<BatchShare>,
+    batch_bytes: usize,
     /// Of a new order that was let in: when, and how long its caller waits.
     timed: Option<(Instant, Duration)>,
     was_served: bool,
 }
-
-/// The batches that one connection has under way.
-#[derive(Clone, Default)]
-pub(super) struct BatchShare(Arc<AtomicUsize>);
 
 impl UnderWay {
     /// How long a new order takes from here decides how many are let in; also if its caller hangs up.
@@ -172,13 +177,10 @@ impl UnderWay {
         self.was_served = was_served;
     }
 
-    /// `None`: it is one batch more than its connection may have.
-    pub(super) fn within(mut self, share: &BatchShare) -> Option<Self> {
-        if self.kind != Kind::Batch {
-            return Some(self);
-        }
-        self.share = Some(share.clone());
-        (share.0.fetch_add(1, Ordering::Relaxed) < limits::CONNECTION_BATCH_CALLS_MAX).then_some(self)
+    /// More of a batch has come. False: there is no room for it.
+    pub(super) fn grows_by(&mut self, bytes: usize) -> bool {
+        self.batch_bytes += bytes;
+        self.room.batches_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= limits::BATCHES_BYTES_MAX
     }
 }
 
@@ -189,9 +191,7 @@ impl Drop for UnderWay {
         if let Some((came, deadline)) = self.timed {
             self.room.order_limit.ended(came.elapsed(), deadline, self.was_served);
         }
-        if let Some(share) = &self.share {
-            share.0.fetch_sub(1, Ordering::Relaxed);
-        }
+        self.room.batches_bytes.fetch_sub(self.batch_bytes, Ordering::Relaxed);
     }
 }
 

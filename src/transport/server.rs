@@ -34,7 +34,6 @@ use crate::transport::issuance::Issuance;
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 use crate::transport::peers::ClusterIdentity;
 use crate::transport::peers::server::Peers;
-use crate::transport::room::BatchShare;
 use crate::transport::support::LooksInside;
 
 const ISSUANCE: &str = "stampede.v1.IssuanceService";
@@ -96,9 +95,9 @@ pub async fn serve_client<N: LedgerNode>(
     let gate = Gate::new(service, room, calls, door);
     let (health, others) = health_and_reflection(proto::CLIENT_DESCRIPTORS)?;
     let others = others.prepare();
-    let answer = move |request: Request<Incoming>, share: &BatchShare| {
+    let answer = move |request: Request<Incoming>| {
         if request.uri().path().starts_with(gate::SERVICE) {
-            return gate.call(request, share);
+            return gate.call(request);
         }
         Ok(others.clone().call(request).boxed())
     };

@@ -95,9 +95,10 @@ async fn a_stream_that_pays_its_orders_without_waiting_for_their_answers_is_issu
     node.stop().await;
 }
 
-/// A call whose message does not come whole.
-fn withheld(method: &str) -> http::Request<tonic::body::Body> {
-    let begun = hyper::body::Frame::data(Bytes::from_static(&[0, 0, 1, 0, 0, b'x']));
+/// A call of whose message so many bytes come, and not the rest.
+fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
+    let length = u32::try_from(bytes + 1).unwrap().to_be_bytes();
+    let begun = hyper::body::Frame::data(Bytes::from([&[0][..], &length, &vec![0; bytes]].concat()));
     let body = http_body_util::StreamBody::new(stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()));
     http::Request::post(format!("/stampede.v1.IssuanceService/{method}"))
         .header("content-type", "application/grpc")
@@ -107,43 +108,39 @@ fn withheld(method: &str) -> http::Request<tonic::body::Body> {
 }
 
 /// Has so many calls under way on one connection, none of which comes whole.
-fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize) {
+fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize, bytes: usize) {
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {
             // None is held longer than `limits::CALL_BODY_WITHIN`.
             loop {
                 std::future::poll_fn(|context| connection.poll_ready(context)).await.unwrap();
-                let _ = connection.call(withheld(method)).await;
+                let _ = connection.call(withheld(method, bytes)).await;
             }
         });
     }
 }
 
 #[tokio::test]
-async fn one_connection_that_withholds_its_batches_keeps_nobody_elses_out() {
+async fn hundreds_of_batches_on_one_connection_keep_out_neither_its_payments_nor_new_orders() {
     let mut node = start_with_series().await;
-    let greedy = channel(&node.client_address).await;
+    let busy = channel(&node.client_address).await;
     let mut holding = JoinSet::new();
-    withhold(&mut holding, &greedy, "SubmitBatch", limits::BATCH_CALLS_MAX);
-    let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
-    let mut greedy = IssuanceServiceClient::new(greedy);
-    let until = Instant::now() + PATIENCE;
-    // Those beyond its share are counted as they are turned away. A call that asked sooner would take a place from those that hold them.
-    while node.calls.submit_batch.started() < (limits::BATCH_CALLS_MAX - limits::CONNECTION_BATCH_CALLS_MAX) as u64 {
-        assert!(Instant::now() < until, "it may have as many under way as it likes");
-        tokio::task::yield_now().await;
+    withhold(&mut holding, &busy, "SubmitBatch", 400, 1);
+    let pay = async |number| {
+        let batch = v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(Command::RecordPayment(payment(number)))] };
+        IssuanceServiceClient::new(busy.clone()).submit_batch(batch).await.unwrap().into_inner()
+    };
+    for told in join_all((100..500).map(pay)).await {
+        assert!(matches!(told.results[0].result, Some(Answer::RecordPayment(_))), "{told:?}");
     }
-    assert_eq!(greedy.submit_batch(none()).await.unwrap_err().code(), Code::ResourceExhausted);
     node.client.place_order(order("AAA", 1)).await.unwrap();
-    // It was read, and is bad input.
-    assert_eq!(node.client.submit_batch(none()).await.unwrap_err().code(), Code::InvalidArgument);
     holding.shutdown().await;
     node.stop().await;
 }
 
 #[tokio::test]
-async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go_on() {
+async fn of_batches_that_do_not_come_whole_so_much_lies_in_memory_and_payments_go_on() {
     let mut node = start_with_series().await;
     let (on_stream, batches) = tokio::sync::mpsc::channel(1);
     let mut answers = node.client.submit_stream(ReceiverStream::new(batches)).await.unwrap().into_inner();
@@ -152,9 +149,9 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
         answers.message().await.unwrap().unwrap().results.remove(0).result.unwrap()
     };
     let mut holding = JoinSet::new();
-    for _ in 0..limits::BATCH_CALLS_MAX / limits::CONNECTION_BATCH_CALLS_MAX {
-        withhold(&mut holding, &channel(&node.client_address).await, "SubmitBatch", limits::CONNECTION_BATCH_CALLS_MAX);
-    }
+    let each_bytes = limits::CLIENT_MESSAGE_BYTES_MAX / 2;
+    let greedy = channel(&node.client_address).await;
+    withhold(&mut holding, &greedy, "SubmitBatch", limits::BATCHES_BYTES_HIGH / each_bytes, each_bytes);
     // Bad input, where it is read.
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
     let until = Instant::now() + PATIENCE;
@@ -162,7 +159,7 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
         assert!(Instant::now() < until, "{answer:?}");
         answer.is_err_and(|status| status.code() == Code::ResourceExhausted && info(&status).reason == "OVERLOADED")
     };
-    // There may be payments among the batches that are turned away. Asked first: it takes no place from those that are to hold all.
+    // There may be payments among the batches that are turned away.
     while !is_full(node.client.place_order(order("AAA", 1)).await.map(drop)) {}
     while !is_full(node.client.submit_batch(none()).await.map(drop)) {}
     let is_overloaded = |answer| matches!(answer, Answer::Error(error) if error.reason == "OVERLOADED");
@@ -182,7 +179,7 @@ async fn of_batches_that_do_not_come_whole_so_many_lie_in_memory_and_payments_go
 async fn while_new_orders_find_no_place_batches_of_them_find_none_and_batches_of_payments_do() {
     let mut node = start_with_series().await;
     let mut holding = JoinSet::new();
-    withhold(&mut holding, &channel(&node.client_address).await, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX);
+    withhold(&mut holding, &channel(&node.client_address).await, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1);
     let mut is_shed = async |of: [Command; 2]| match node
         .client
         .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })

@@ -178,15 +178,12 @@ async fn a_message_over_the_limit_is_refused_with_the_limit_and_changes_nothing(
     let huge = || v1::PlaceOrderRequest { account_id: "a".repeat(5 * 1024 * 1024), ..order() };
     // The good command before it is not read either.
     let batch = || v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(order()), command(huge())] };
-    let answers =
-        [("batch", node.client.submit_batch(batch()).await.map(drop)), ("stream", streamed(&mut node, batch()).await)];
-    for (form, answer) in answers {
-        let status = answer.expect_err(form);
-        assert!(matches!(status.code(), Code::OutOfRange | Code::ResourceExhausted), "{form}: {status:?}");
-        assert!(status.message().contains("4194304"), "{form}: {status:?}");
-        let told = status.get_details_error_info();
-        assert!(told.is_none(), "{form}: it says nothing of an effect, the library says the same of an answer");
-    }
+    let status = node.client.submit_batch(batch()).await.unwrap_err();
+    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"), "{status:?}");
+    assert!(status.message().contains("4194304"), "{status:?}");
+    let status = streamed(&mut node, batch()).await.unwrap_err();
+    assert!(status.code() == Code::OutOfRange && status.message().contains("4194304"), "{status:?}");
+    assert!(status.get_details_error_info().is_none(), "it says nothing of an effect: the library says the same of an answer");
     // Of one command much less is taken.
     let large = v1::PlaceOrderRequest { account_id: "a".repeat(limits::CALL_BYTES_MAX), ..order() };
     let status = node.client.place_order(large).await.unwrap_err();
