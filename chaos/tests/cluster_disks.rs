@@ -27,6 +27,9 @@ use stampede_chaos::undo::{Confirmed, heal, scan};
 
 const TOOL: &str = env!("CARGO_BIN_EXE_stampede-chaos");
 
+/// A process that another test starts holds this one's files until its `exec`, and their disk cannot be unmounted.
+static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// Of programs that are no nodes, each with a disk.
 async fn cluster_with_disks(folder: &Path) -> (Cluster, HistoryWriter) {
     let (scenario, _) = Scenario::load("power-cut").unwrap();
@@ -43,6 +46,7 @@ fn can_write(disk: &Disk) -> bool {
 
 #[tokio::test]
 async fn a_disk_that_a_fault_left_dead_or_full_is_healed_and_its_node_started_on_it() {
+    let _turn = ONE_AT_A_TIME.lock().await;
     if !has_disks(TOOL) {
         return;
     }
@@ -93,6 +97,7 @@ fn record(nth: u64) -> Vec<u8> {
 /// tries. A drill that did so lost what nodes had acknowledged.
 #[tokio::test]
 async fn what_a_failing_disk_called_durable_is_there_when_it_is_mounted_again() {
+    let _turn = ONE_AT_A_TIME.lock().await;
     if !has_disks(TOOL) {
         return;
     }
@@ -124,6 +129,7 @@ async fn what_a_failing_disk_called_durable_is_there_when_it_is_mounted_again() 
 
 #[tokio::test]
 async fn a_disk_that_somebody_uses_keeps_no_other_from_being_unmounted() {
+    let _turn = ONE_AT_A_TIME.lock().await;
     if !has_disks(TOOL) {
         return;
     }

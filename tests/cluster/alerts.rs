@@ -151,7 +151,7 @@ fn killed_nodes_make_the_right_alerts_pending_then_firing_and_their_return_clear
     until("all three are scraped and their rules recorded", || prometheus.values("cluster:stampede_up:sum") == ["3"]);
     prometheus.until_firing("all is well", &[]);
 
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     cluster.kill(follower);
     prometheus.until_pending("StampedeMembersDown");

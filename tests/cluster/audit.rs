@@ -21,7 +21,7 @@ fn the_audit_record_is_exported_resumed_at_another_node_and_verified_from_the_fi
     let file = dir.path().join("audit.jsonl");
     let file = file.to_str().unwrap();
     let (leader, lagging) = {
-        let leader = cluster.leader().unwrap();
+        let leader = cluster.until_leader();
         (leader, cluster.nodes().into_iter().find(|node| *node != leader).unwrap())
     };
     cluster.kill(lagging);

@@ -19,7 +19,7 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
     let read = cluster.json(Some(3), &["order", "get", order]);
     assert_eq!((&read["state"], &read["codes"]), (&paid_state(), &paid["codes"]));
 
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
     assert_eq!(cluster.json(None, &["order", "get", order])["codes"], paid["codes"], "what was acknowledged is there");
@@ -51,7 +51,7 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
 #[test]
 fn without_a_majority_a_write_ends_within_its_time_and_says_that_nothing_was_done() {
     let mut cluster = Cluster::running();
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let survivor = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
         cluster.kill(node);
@@ -90,7 +90,7 @@ fn is_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
 fn a_node_without_a_majority_is_not_ready_whether_it_led_or_followed() {
     let mut cluster = Cluster::running();
     for survivor_leads in [false, true] {
-        let leader = cluster.leader().unwrap();
+        let leader = cluster.until_leader();
         let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
         let survivor = if survivor_leads { leader } else { follower };
         until("it is ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200));

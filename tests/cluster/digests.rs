@@ -32,8 +32,9 @@ fn a_node_whose_ledger_was_changed_on_its_disk_is_named_by_the_others_and_serves
     let mut cluster = Cluster::running();
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let odd = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    until("all hold the order", || cluster.same_digest());
     cluster.kill(odd);
     change_the_account_of(&order, &cluster, odd);
     cluster.start(odd);

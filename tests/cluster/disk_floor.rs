@@ -68,7 +68,7 @@ fn disk_of(cluster: &Cluster, node: u64) -> Value {
 fn while_most_disks_are_below_the_floor_new_orders_are_refused_by_name_and_money_is_taken() {
     let Some(way) = way_to_mount() else { return };
     let (cluster, disks) = with_own_disks(way);
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let low: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
     let unpaid: Vec<String> = low.iter().map(|node| place(&cluster, *node).unwrap()).collect();
 
@@ -118,7 +118,7 @@ fn while_most_disks_are_below_the_floor_new_orders_are_refused_by_name_and_money
 fn a_leader_whose_disk_alone_is_below_the_floor_hands_over_and_orders_go_on() {
     let Some(way) = way_to_mount() else { return };
     let (cluster, disks) = with_own_disks(way);
-    let low = cluster.leader().unwrap();
+    let low = cluster.until_leader();
     let mut placed = Vec::new();
     disk(&disks, low).leave(LOW_MIB);
     until("it hands over", || {

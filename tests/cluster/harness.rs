@@ -131,13 +131,14 @@ impl Cluster {
             cluster.until_started(node);
         }
         cluster.form();
+        until("all have heard of it, and not a majority alone", || cluster.same_digest());
         cluster
     }
 
     /// Of nodes that were started: with a leader, and the series `CPN` of a million stamps.
     pub(crate) fn form(&self) {
         assert!(self.stampede(&["init", "--name", "test"]).status.success());
-        until("a leader", || self.leader().is_some());
+        self.until_leader();
         let opened = self.stampede(&["series", "open", "CPN", "--capacity", "1000000"]);
         assert!(opened.status.success(), "{}", String::from_utf8_lossy(&opened.stderr));
     }
@@ -414,6 +415,15 @@ impl Cluster {
 
     pub(crate) fn leader(&self) -> Option<u64> {
         self.statuses().into_iter().find(|status| status["role"] == "leader").and_then(|status| status["node"].as_u64())
+    }
+
+    pub(crate) fn until_leader(&self) -> u64 {
+        let leader = std::cell::Cell::new(None);
+        until("a leader", || {
+            leader.set(self.leader());
+            leader.get().is_some()
+        });
+        leader.get().unwrap()
     }
 
     /// All nodes answer, and have applied the same entries to the same effect.

@@ -91,7 +91,7 @@ fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_
     let mut cluster = Cluster::running();
     let mut load = Load::new();
     cluster.nodes().into_iter().for_each(|node| load.at(&cluster.client_address(node)));
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let followers = cluster.nodes().into_iter().filter(|node| *node != leader);
     for node in std::iter::once(leader).chain(followers) {
         load.until_sold(ORDERS_EACH_SIDE);
@@ -116,7 +116,7 @@ fn a_drained_leader_has_handed_over_is_not_ready_and_fails_no_call() {
     cluster.nodes().into_iter().for_each(|node| load.at(&cluster.client_address(node)));
     load.until_sold(ORDERS_EACH_SIDE);
     cluster.json(None, &["health", "--wait"]);
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let successor = cluster.json(None, &["drain", &leader.to_string()])["leader"].as_u64().unwrap();
     assert_ne!(successor, leader);
     let (code, checks) = cluster.http(leader, "/readyz?verbose").unwrap();

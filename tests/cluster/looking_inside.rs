@@ -70,7 +70,7 @@ fn every_line_of_the_log_is_json_with_a_time_and_an_event() {
             assert!(value["timestamp"].is_string() && (!is_ours || value["event"].is_string()), "{line}");
         }
     }
-    let successor = cluster.leader().unwrap();
+    let successor = cluster.until_leader();
     assert!(!lines(&cluster, successor, "leader_changed").is_empty(), "{}", cluster.log(successor));
 }
 
@@ -88,6 +88,7 @@ fn the_log_level_changes_while_nodes_run_and_goes_back_by_itself() {
 
     cluster.json(None, &["log-level", "set", "warn", "--for", "1s"]);
     until("it is as configured again", || cluster.json(None, &["log-level", "show"])[0]["back_in"].is_null());
+    until("it has said so", || lines(&cluster, 1, "log_level").len() >= 3);
     let filters: Vec<Value> = lines(&cluster, 1, "log_level").iter().map(|line| line["filter"].clone()).collect();
     assert_eq!(filters, ["info,openraft=debug", "warn", "info"]);
     cluster.json(None, &["log-level", "set", "debug"]);

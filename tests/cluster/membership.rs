@@ -106,7 +106,7 @@ fn a_token_is_for_one_node_and_a_leader_that_is_removed_hands_over_first() {
     assert!(cluster.log(fifth).contains("a token is for one"), "{}", cluster.log(fifth));
     cluster.json(None, &["member", "promote", "4"]);
 
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let made = cluster.json(None, &["member", "remove", &leader.to_string(), "--confirm", "test"]);
     assert_eq!(made["outcome"], "done");
     assert_eq!(cluster.wait(leader).code(), Some(24), "{}", cluster.log(leader));
@@ -119,7 +119,7 @@ fn a_token_is_for_one_node_and_a_leader_that_is_removed_hands_over_first() {
 #[test]
 fn a_change_that_would_lose_the_quorum_is_refused_with_its_arithmetic() {
     let mut cluster = Cluster::running();
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
     let (gone, stays) = (others.next().unwrap(), others.next().unwrap());
     cluster.kill(gone);
@@ -155,7 +155,7 @@ fn a_replacement_that_is_killed_at_each_step_with_its_leader_is_finished_by_the_
     assert!(String::from_utf8_lossy(&planned.stderr).contains("would make a token"), "{planned:?}");
 
     let restart_leader = |cluster: &mut Cluster| {
-        let leader = cluster.leader().unwrap();
+        let leader = cluster.until_leader();
         cluster.kill(leader);
         cluster.start(leader);
         cluster.until_started(leader);
@@ -186,7 +186,7 @@ fn a_replacement_that_is_killed_at_each_step_with_its_leader_is_finished_by_the_
     if cluster.leader() == Some(old) {
         assert!(cluster.stampede(&["leader", "transfer", "--to", "1"]).status.success());
     }
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     cluster.arm(leader, "ledger.apply.joint");
     cluster.start_joining(fourth, &token);
     let begun = cluster.begin(&replace);

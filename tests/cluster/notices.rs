@@ -49,7 +49,7 @@ fn invoice(id: &str, order: &Value) -> Value {
 fn a_follower_takes_a_notice_and_the_leaders_death_does_not_make_it_two() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let followers: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
     let (code, told, _) = post(&cluster, followers[0], "10s", &invoice("inv-1", order));
     assert_eq!((code, &told["outcome"]), (Some(0), &json!("recorded")), "{told}");

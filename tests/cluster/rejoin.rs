@@ -45,7 +45,7 @@ fn logs(cluster: &Cluster) -> Vec<String> {
 #[test]
 fn a_follower_that_missed_what_the_log_has_purged_rejoins_by_snapshot() {
     let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     until("one may fail", || cluster.figure(leader, TOLERANCE) == Some(1));
     cluster.kill(follower);
@@ -118,7 +118,7 @@ fn a_leader_that_cannot_read_its_own_snapshot_ends_and_another_sends_one() {
 #[test]
 fn a_member_whose_disk_was_emptied_is_refused_by_name_and_the_cluster_goes_on() {
     let mut cluster = Cluster::running();
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     let emptied = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     cluster.kill(emptied);
     cluster.empty_disk(emptied);

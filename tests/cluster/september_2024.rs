@@ -25,7 +25,7 @@ fn paid_but_no_quota_payment_and_serials_are_one_step() {
     let mut cluster = Cluster::running();
     let order = place(&cluster, "2");
     let paid = pay(&cluster, &order, "p-1");
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
     let found = cluster.json(None, &["order", "get", &order]);
@@ -63,7 +63,7 @@ fn burned_stamp_a_document_that_is_sent_again_has_its_stamp() {
     let document = "5a".repeat(32);
     let stamped = cluster.json(None, &["stamp", "apply", &order, "--sha256", &document]);
     // The connection broke, the leader is gone: the caller asks again, at whoever is there.
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
     let again = cluster.json(None, &["stamp", "apply", &order, "--sha256", &document]);

@@ -20,7 +20,7 @@ fn a_fresh_node_lives_waits_for_init_and_shows_every_documented_metric() {
     assert!(told.contains("[+]started ok"), "{told}");
     let (code, told) = cluster.http(1, "/readyz?exclude=initialized,leader").unwrap();
     assert_eq!((code, told.as_str()), (200, "ok\n"), "what is excluded does not count");
-    assert!(cluster.log(1).contains("\"event\":\"waiting_for_init\""), "it says so");
+    until("it says so", || cluster.log(1).contains("\"event\":\"waiting_for_init\""));
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(10));
 
     let (code, page) = cluster.http(1, "/metrics").unwrap();
@@ -122,7 +122,7 @@ fn a_node_with_another_key_than_its_series_is_not_ready_names_them_and_opens_no_
             code == 503 && told.contains("[-]serial_key failed: series CPN was opened with another")
         })
     });
-    assert!(cluster.log(1).contains("\"event\":\"serial_key_mismatch\""), "{}", cluster.log(1));
+    until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
     // What the last of its attempts met may be the end of its time.
     until("a genuine code is told to be of another key", || {
         let verified = cluster.stampede(&["stamp", "verify", paid["codes"][0].as_str().unwrap(), "--timeout", "1s"]);

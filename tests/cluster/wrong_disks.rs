@@ -17,7 +17,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 fn a_follower(cluster: &Cluster) -> u64 {
-    let leader = cluster.leader().unwrap();
+    let leader = cluster.until_leader();
     cluster.nodes().into_iter().find(|node| *node != leader).unwrap()
 }
 

@@ -151,9 +151,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_refused_connection_was_never_sent() {
-        // Bound and closed again: nobody listens there.
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let channel = crate::client::channel(&format!("127.0.0.1:{port}"), &Door::default());
+        let channel = crate::client::channel("127.0.0.1:1", &Door::default());
         let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
         let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::NotDone { .. }), "{status:?}");

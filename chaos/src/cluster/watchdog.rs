@@ -144,7 +144,8 @@ impl Thaw {
         let mount = File::open(&at)?;
         let (dropped, waits) = channel();
         let thread = std::thread::Builder::new().name("thaw".into()).spawn(move || {
-            if waits.recv_timeout(at_most) == Err(RecvTimeoutError::Timeout) {
+            // Again and again: the freeze itself may come late.
+            while waits.recv_timeout(at_most) == Err(RecvTimeoutError::Timeout) {
                 // There is nobody to tell; the heal tries again.
                 let _failed = disk::thaw(&at);
             }

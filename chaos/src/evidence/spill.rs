@@ -18,7 +18,7 @@ const BUFFER_BYTES: usize = 32 * 1024;
 pub struct Scratch {
     path: PathBuf,
     /// The folder that it lies in, locked.
-    _run: File,
+    run: File,
 }
 
 impl Scratch {
@@ -34,7 +34,7 @@ impl Scratch {
             std::fs::remove_dir_all(&path)?;
         }
         std::fs::create_dir(&path)?;
-        Ok(Self { path, _run: run })
+        Ok(Self { path, run })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -46,6 +46,8 @@ impl Drop for Scratch {
     fn drop(&mut self) {
         // What cannot be removed is removed by the next judge of this run.
         let _ = std::fs::remove_dir_all(&self.path);
+        // Closing is not enough while a process that is being started has a copy.
+        let _ = self.run.unlock();
     }
 }
 

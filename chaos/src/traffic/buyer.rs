@@ -247,13 +247,13 @@ impl Visit<'_> {
 #[cfg(test)]
 mod tests {
     use super::super::plan;
-    use super::super::tests::{Recorded, a_market, unused_port};
+    use super::super::tests::{Recorded, UNUSED_PORT, a_market};
     use super::*;
     use crate::scenario::Scenario;
 
     #[tokio::test]
     async fn who_believes_that_nothing_was_done_leaves_for_good() {
-        let (market, recorded) = a_market(&[unused_port()], |_| {});
+        let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = Buyer { believes_not_done: true, through_stream: false, ..plan::buyer(&scenario, 1, 1, 0) };
         let mut visit = Visit { market: &market, plan: &plan, calls: 0, has_left: false };

@@ -155,10 +155,8 @@ pub(crate) mod tests {
         (market, OnFile { folder, writer })
     }
 
-    /// Bound and closed again: nobody listens there.
-    pub(crate) fn unused_port() -> u16 {
-        std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-    }
+    /// Nobody listens there, and no test is given it by chance.
+    pub(crate) const UNUSED_PORT: u16 = 1;
 
     impl OnFile {
         /// Takes the market's last reference: what it wrote is on file when all who write are gone.

@@ -149,7 +149,7 @@ impl Pause {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{Recorded, a_market, unused_port};
+    use super::super::tests::{Recorded, UNUSED_PORT, a_market};
     use super::*;
 
     #[test]
@@ -162,7 +162,7 @@ mod tests {
     #[tokio::test]
     async fn every_attempt_counts_from_the_moment_that_was_intended() {
         // Nobody listens there: each attempt is known not to have been sent.
-        let (market, recorded) = a_market(&[unused_port()], |clients| clients.attempts_max = 4);
+        let (market, recorded) = a_market(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
         let wish = a_wish(123);
         assert_eq!(market.until_known(wish).await, Ok(None));
         let Recorded { invokes: calls, .. } = recorded.read(market).await;
@@ -172,7 +172,7 @@ mod tests {
 
     #[tokio::test]
     async fn who_takes_not_done_for_the_last_word_sends_once() {
-        let (market, recorded) = a_market(&[unused_port()], |_| {});
+        let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert!(market.left_unknown.lock().unwrap().is_empty());
         assert_eq!(recorded.read(market).await.invokes.len(), 1);
@@ -183,7 +183,7 @@ mod tests {
         // Accepts connections and never answers.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = crate::scenario::Span::from_millis(5);
-        let ports = [silent.local_addr().unwrap().port(), unused_port()];
+        let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
         let (market, _history) = a_market(&ports, |clients| clients.attempt_deadline = attempt);
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert_eq!(market.left_unknown.lock().unwrap().len(), 1);

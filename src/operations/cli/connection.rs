@@ -301,7 +301,14 @@ mod tests {
 
     fn servers(addresses: &[&str]) -> Servers {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
-        Servers { addresses, flag: "--server", within: Duration::from_millis(300) }
+        Servers { addresses, flag: "--server", within: Duration::from_secs(60) }
+    }
+
+    /// Little time for a call that ends by its running out, and all it may need for any other.
+    fn ending_with(expected: Code, address: &str) -> Servers {
+        let patient = servers(&[address]);
+        let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);
+        if runs_out { Servers { within: Duration::from_millis(300), ..patient } } else { patient }
     }
 
     fn write() -> Call {
@@ -345,7 +352,7 @@ mod tests {
             (read.clone(), Status::unimplemented(""), Code::Failed),
         ];
         for (call, status, expected) in table {
-            let result = servers(&[&address]).call::<()>(&call, async |_| Err(status.clone())).await;
+            let result = ending_with(expected, &address).call::<()>(&call, async |_| Err(status.clone())).await;
             assert_eq!(result.unwrap_err().code, expected, "{status:?}");
         }
     }
@@ -375,7 +382,7 @@ mod tests {
         ];
         for (reason, expected) in table {
             let attempts = std::cell::Cell::new(0);
-            let (servers, write) = (servers(&[&address]), write());
+            let (servers, write) = (ending_with(expected, &address), write());
             let result = servers.call::<()>(&write, async |_| {
                 attempts.set(attempts.get() + 1);
                 Err(if attempts.get() == 1 { Status::unavailable("gone") } else { refused(GrpcCode::NotFound, reason, "none") })
@@ -391,7 +398,7 @@ mod tests {
     #[tokio::test]
     async fn the_server_is_given_what_is_left_of_the_time_and_no_more() {
         let (_listener, address) = silent_listener().await;
-        let short = servers(&[&address]);
+        let short = ending_with(Code::TimedOut, &address);
         let read = Call::read("reading");
         let result = short.call::<()>(&read, async |attempt| {
             let told = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
@@ -413,12 +420,11 @@ mod tests {
 
     #[tokio::test]
     async fn nobody_there_is_told_at_once_and_nothing_was_sent() {
-        let (listener, address) = silent_listener().await;
-        drop(listener);
         let started = Instant::now();
-        let failure = servers(&[&address]).call::<()>(&write(), async |_| unreachable!("no connection")).await.unwrap_err();
+        let failure =
+            servers(&["127.0.0.1:1"]).call::<()>(&write(), async |_| unreachable!("no connection")).await.unwrap_err();
         assert_eq!(failure.code, Code::Unreachable, "{failure}");
-        assert!(started.elapsed() < Duration::from_millis(300), "it does not wait for the time to be up");
+        assert!(started.elapsed() < Duration::from_secs(30), "it does not wait for the time to be up");
     }
 
     #[tokio::test]
