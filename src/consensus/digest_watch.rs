@@ -6,7 +6,7 @@
 //! ledgers costs no cluster its majority: at most a minority is ever out. Where no majority holds the same, nobody knows who is
 //! right: all go on, and all say so.
 //!
-//! Not found here: a damaged record that nothing has read or changed since (`storage::digest`; `check invariants` reads all). A
+//! Not found here: a damaged record that nothing has changed since (`storage::digest`; `check invariants` reads all). A
 //! node that starts again is out from its first answers on.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,7 +8,7 @@ use stampede::domain::LedgerView;
 use stampede::limits;
 use stampede::proto::storage::SnapshotManifest;
 use stampede::storage::data_dir::FORMAT_VERSION;
-use stampede::storage::{LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, StorageError};
+use stampede::storage::{LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, StorageError, keys};
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
 
@@ -148,6 +148,26 @@ async fn a_sender_finds_the_damage_of_its_own_files() {
         let chunks: Vec<_> = snapshot.chunks().collect().await;
         assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { .. }))), "{:?}", chunks.last());
     }
+}
+
+#[tokio::test]
+async fn a_sender_whose_ledger_has_lost_a_record_finds_out_before_anybody_has_its_snapshot() {
+    let (dir, source) = ledger_with(100).await;
+    drop(source);
+    let mut options = rocksdb::Options::default();
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    let db = rocksdb::DB::open(&options, dir.path().join("ledger/1")).unwrap();
+    let (first_order, _) = db.prefix_iterator(keys::Table::Orders.start()).next().unwrap().unwrap();
+    db.delete(first_order).unwrap();
+    drop(db);
+    let (_, snapshot) = open_ledger(dir.path()).unwrap().build_snapshot().await.unwrap();
+    let files = || names(&dir.path().join("snapshots").join(snapshot.name()));
+    let before = files();
+    let chunks: Vec<_> = snapshot.chunks().collect().await;
+    assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("scans as")));
+    let sent_bytes: u64 = chunks.iter().flatten().map(|chunk| chunk.len() as u64).sum();
+    assert!(sent_bytes < snapshot.manifest().files.iter().map(|file| file.size_bytes).sum::<u64>());
+    assert_eq!(files(), before, "counting writes nothing");
 }
 
 #[tokio::test]

@@ -151,7 +151,7 @@ fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
     }
 }
 
-fn options() -> Options {
+pub(super) fn options() -> Options {
     let mut options = Options::default();
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     options.set_compression_type(DBCompressionType::None);

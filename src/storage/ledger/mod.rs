@@ -53,6 +53,7 @@ use crate::limits;
 use crate::proto::storage::SnapshotManifest;
 
 pub(super) use generation::{Generation, refuse_remains};
+pub(super) use scan::digest_of_checkpoint;
 use view::Published;
 use worker::{Job, Worker};
 

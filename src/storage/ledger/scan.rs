@@ -2,6 +2,7 @@
 //! large: call it on a thread that may.
 
 use std::ops::ControlFlow;
+use std::path::Path;
 
 use rocksdb::{DB, ReadOptions};
 
@@ -70,6 +71,11 @@ impl LedgerScan {
 
 pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
     digest_of(db)
+}
+
+/// Changes nothing in `dir`.
+pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
+    digest_of(&DB::open_for_read_only(&super::generation::options(), dir, false).map_err(rocks("open a snapshot"))?)
 }
 
 fn digest_of(source: &impl Source) -> Result<StateDigest, StorageError> {

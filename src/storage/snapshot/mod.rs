@@ -53,6 +53,8 @@ struct Shared {
     meta: LedgerMeta,
     /// The directory goes with the last clone.
     retired: AtomicBool,
+    /// Its records were found to make its digest.
+    is_counted: AtomicBool,
 }
 
 impl Drop for Shared {
@@ -86,7 +88,13 @@ impl RocksSnapshot {
     fn new(dir: PathBuf, manifest: SnapshotManifest, retired: bool) -> Result<Self, StorageError> {
         let meta = manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
         let meta = meta_from_proto(meta)?;
-        let shared = Shared { dir: Mutex::new(dir), manifest, meta, retired: AtomicBool::new(retired) };
+        let shared = Shared {
+            dir: Mutex::new(dir),
+            manifest,
+            meta,
+            retired: AtomicBool::new(retired),
+            is_counted: AtomicBool::new(false),
+        };
         Ok(Self { shared: Arc::new(shared) })
     }
 

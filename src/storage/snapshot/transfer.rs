@@ -8,6 +8,7 @@ use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use tokio::sync::mpsc;
@@ -18,6 +19,7 @@ use crate::limits;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::corrupt;
 use crate::storage::files::create_dir;
+use crate::storage::ledger::digest_of_checkpoint;
 use crate::storage::{StorageError, crash_point};
 
 impl RocksSnapshot {
@@ -38,6 +40,7 @@ impl RocksSnapshot {
 
     /// Damage is found here, before its file is sent whole: every receiver would refuse it, and none could tell whose it is.
     fn send_to(&self, chunks: &mpsc::Sender<Result<Bytes, StorageError>>) -> Result<(), StorageError> {
+        let mut all_left: u64 = self.manifest().files.iter().map(|file| file.size_bytes).sum();
         for file in &self.manifest().files {
             let unread = |error| self.unread(file, error);
             let mut reader = File::open(self.dir().join(&file.name)).map_err(unread)?;
@@ -53,10 +56,27 @@ impl RocksSnapshot {
                 if left == 0 && hasher.finalize().as_bytes() != file.blake3.as_ref() {
                     return Err(self.damaged(file, "it differs from the manifest"));
                 }
+                all_left -= size as u64;
+                if all_left == 0 {
+                    self.count_records()?;
+                }
                 if chunks.blocking_send(Ok(chunk.into())).is_err() {
                     return Ok(());
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// A record that was damaged before the snapshot was built passes every checksum, and would end each node that installs it.
+    fn count_records(&self) -> Result<(), StorageError> {
+        if !self.shared.is_counted.load(Ordering::Relaxed) {
+            let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
+            if scanned != promised {
+                let cause = format_args!("it should hold digest {promised}, but scans as {scanned}");
+                return Err(corrupt(&format!("snapshot {}", self.name()), cause));
+            }
+            self.shared.is_counted.store(true, Ordering::Relaxed);
         }
         Ok(())
     }

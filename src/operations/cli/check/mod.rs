@@ -17,7 +17,7 @@ pub(super) enum CheckCommand {
     /// Whether money, serial numbers, refunds and stamps of a running node add up
     ///
     /// Reads its whole ledger and its whole history, and needs as much memory here as the ledger has records. Exit code 12 if
-    /// something does not hold.
+    /// something does not hold. It checks the first node of --admin that answers: run it once for each.
     Invariants,
 }
 
