@@ -48,6 +48,11 @@ impl Ledgers {
         self.lock().odd.get(&node_id).copied()
     }
 
+    /// All members that do.
+    pub(super) fn odd(&self) -> BTreeSet<u64> {
+        self.lock().odd.keys().copied().collect()
+    }
+
     pub(super) fn is_undecided(&self) -> bool {
         self.lock().is_undecided
     }

@@ -139,6 +139,8 @@ pub(super) struct MemberFacts {
     pub(super) members: BTreeSet<u64>,
     /// Those that answer, the leader among them.
     pub(super) heard: BTreeSet<u64>,
+    /// Those that hold another ledger than most (`digest_watch`).
+    pub(super) odd: BTreeSet<u64>,
     /// Log entries that a member is not known to have.
     pub(super) lag: BTreeMap<u64, u64>,
     /// Every id that was ever given is below.
@@ -229,6 +231,15 @@ impl MemberFacts {
         if plan.after.voters.is_empty() || !plan.after.holds() {
             return Err(MemberError::QuorumAtRisk(format!("{change} leaves {}", plan.after)));
         }
+        // Without a majority of sound ledgers nobody could tell any more which is right. What was begun has no way back.
+        let odd: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.odd.contains(voter)).collect();
+        let is_outvoted = plan.after.voters.len() - odd.len() >= plan.after.size();
+        if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| odd.contains(&learner))) {
+            let (voters, odd) = (plan.after.voters.len(), shown(&odd));
+            return Err(MemberError::QuorumAtRisk(format!(
+                "{change} leaves {voters} voters, with a wrong ledger on node {odd}"
+            )));
+        }
         Ok(())
     }
 }
@@ -248,6 +259,7 @@ mod tests {
             voter_sets: vec![(1..=voters).collect()],
             members,
             heard: heard.iter().copied().collect(),
+            odd: BTreeSet::new(),
             lag: [(9, 0)].into(),
             next_node_id: 12,
         }
@@ -291,6 +303,19 @@ mod tests {
         assert_eq!(plan.after.voters, [1, 3, 9]);
         let learner = facts(3, &[1, 2, 3]).plan(MemberChange::Remove { node_id: 9 }).unwrap();
         assert_eq!((learner.before, learner.is_done), (learner.after, false));
+    }
+
+    #[test]
+    fn a_ledger_that_differs_gets_no_vote_and_stays_outvoted() {
+        let with_odd = |node_id| MemberFacts { odd: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
+        assert_eq!(
+            refused(&with_odd(9), PROMOTE_9),
+            "promoting node 9 leaves 4 voters, with a wrong ledger on node 9: refused"
+        );
+        assert_eq!(refused(&with_odd(3), REMOVE_2), "removing node 2 leaves 2 voters, with a wrong ledger on node 3: refused");
+        for change in [REMOVE_2, PROMOTE_9, MemberChange::Replace { old: 2, new: 9 }] {
+            with_odd(2).plan(change).unwrap();
+        }
     }
 
     #[test]

@@ -234,6 +234,7 @@ where
             voter_sets: membership.get_joint_config().clone(),
             members,
             heard: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
+            odd: self.inner.ledgers.odd(),
             lag: lag.collect(),
             next_node_id,
         };

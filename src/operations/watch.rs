@@ -82,9 +82,6 @@ impl Seen {
         if now.snapshot != before.snapshot {
             tracing::info!(event = "snapshot", index = now.snapshot.map(|position| position.index), "a snapshot is durable");
         }
-        if let (Some(reason), None) = (&now.fatal, &before.fatal) {
-            tracing::error!(event = "fatal", reason, "this node cannot go on");
-        }
     }
 
     fn note_others(&self, now: &NodeStatus, answer_within: Duration) {

@@ -50,6 +50,7 @@ fn a_committed_entry_that_cannot_be_decoded() {
     });
     cluster.start(1);
     assert_eq!(cluster.wait(1).code(), DAMAGED, "{}", cluster.log(1));
+    assert_eq!(cluster.log(1).matches("\"event\":\"fatal\"").count(), 1, "also at a start: {}", cluster.log(1));
 }
 
 #[test]

@@ -123,6 +123,7 @@ fn a_node_with_another_key_than_its_series_is_not_ready_names_them_and_opens_no_
         })
     });
     until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
+    until("`health` says so", || String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("serials.key_file"));
     // What the last of its attempts met may be the end of its time.
     until("a genuine code is told to be of another key", || {
         let verified = cluster.stampede(&["stamp", "verify", paid["codes"][0].as_str().unwrap(), "--timeout", "1s"]);

@@ -169,7 +169,10 @@ impl Servers {
             Code::TimedOut => Failure::new(
                 code,
                 format!("{}: not done within {within}; last answer from {last}", call.doing),
-                "see who leads with `stampede status`, then send the same command again, or give it more --timeout",
+                format!(
+                    "see who leads with `stampede status`, then the same again with that node in {}, or with more --timeout",
+                    self.flag
+                ),
             ),
             _ => Failure::new(
                 code,

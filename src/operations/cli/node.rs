@@ -37,6 +37,9 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
         node::run(&loaded, &log, args.join.as_deref(), requests, clients.handle()).await
     });
+    if let Err(Failure { code, message, next }) = &ended {
+        tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "this node cannot go on");
+    }
     // What hangs in a blocking call must not keep the process: what was acknowledged is on disk.
     clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
     consensus.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);

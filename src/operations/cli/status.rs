@@ -233,6 +233,7 @@ fn lost(status: &GetStatusResponse) -> Option<String> {
         // While others do, it is cut off from them.
         status if !status.hears_leader => "hears no leader",
         status if status.ledger_differs => "holds another ledger than most",
+        status if status.other_serial_key => "has another serials.key_file than the cluster",
         // When it is full, the node ends.
         status if status.disk_low => "has a disk that is low",
         status if status.draining => "is drained, or stopping",

@@ -317,9 +317,7 @@ impl Running {
 
     fn fatal(&self, status: &NodeStatus) -> Failure {
         let reason = status.fatal.as_deref().unwrap_or("consensus ended without a reason");
-        let failure = fatal::of_consensus(reason, self.seen_storage_error().as_ref());
-        tracing::error!(event = "fatal", reason, exit_code = failure.code.number(), "this node cannot go on");
-        failure
+        fatal::of_consensus(reason, self.seen_storage_error().as_ref())
     }
 }
 
