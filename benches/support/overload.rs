@@ -56,10 +56,13 @@ async fn rounds(cluster: &Cluster, leader: u64) -> Result<u64, Failed> {
     let mut before = peak(&portals).await?;
     for round in 1..=ROUNDS {
         for (manners, percents) in [(Manners::HoldsBack, &mut held_back), (Manners::Deaf, &mut deaf)] {
+            let begun = CoreTimes::now();
             let seen = load::rush(&portals, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
+            let busy = begun.busy_percents();
             let after = peak(&portals).await?;
             println!("round {round}: peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
             percents.push(told(manners, f64::midpoint(before, after), &seen));
+            println!("  cores were busy {busy:?} % of the time, the nodes' first");
             println!("  the leader has had at most {} MiB resident so far", cluster.resident_mib_max(leader));
             shed += seen.payments_shed.load(Ordering::Relaxed);
             before = after;
@@ -96,6 +99,30 @@ fn print_median(who: &str, percents: &mut [f64], note: &str) {
     percents.sort_by(f64::total_cmp);
     let (least, median, most) = (percents[0], percents[percents.len() / 2], percents[percents.len() - 1]);
     println!("portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); {note}");
+}
+
+/// Ticks of each core since the machine was started: idle, and all. A client whose core is full measures itself.
+struct CoreTimes(Vec<(u64, u64)>);
+
+impl CoreTimes {
+    fn now() -> Self {
+        let of_core = |line: &str| {
+            // proc_stat(5): user, nice, system, idle, iowait, irq, softirq, steal.
+            let ticks: Vec<u64> = line.split(' ').skip(1).take(8).map(|ticks| ticks.parse().expect("a count")).collect();
+            (ticks[3] + ticks[4], ticks.iter().sum())
+        };
+        let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+        Self(stat.lines().skip(1).take_while(|line| line.starts_with("cpu")).map(of_core).collect())
+    }
+
+    /// Since then.
+    fn busy_percents(&self) -> Vec<u64> {
+        self.0
+            .iter()
+            .zip(Self::now().0)
+            .map(|(then, now)| 100 - 100 * now.0.saturating_sub(then.0) / (now.1 - then.1))
+            .collect()
+    }
 }
 
 /// All threads of a process to these cores.
