@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::client::{Answer, Beside, Call};
 use crate::crowd::Crowd;
@@ -25,11 +25,33 @@ const FIRST_SESSION: u32 = 1 << 31;
 pub struct Provider {
     deliveries: Crowd,
     next_session: AtomicU32,
+    /// How long each notice is kept back, while it is in trouble.
+    trouble: watch::Sender<Option<Duration>>,
+}
+
+/// Ends when it is dropped: all notices that are still kept back then come at once.
+pub struct Trouble<'a>(&'a Provider);
+
+impl Trouble<'_> {
+    #[must_use]
+    pub fn keeps_one_back(&self) -> bool {
+        self.0.trouble.receiver_count() > 0
+    }
+}
+
+impl Drop for Trouble<'_> {
+    fn drop(&mut self) {
+        self.0.trouble.send_replace(None);
+    }
 }
 
 impl Default for Provider {
     fn default() -> Self {
-        Self { deliveries: Crowd::new(DELIVERIES_MAX), next_session: AtomicU32::new(FIRST_SESSION) }
+        Self {
+            deliveries: Crowd::new(DELIVERIES_MAX),
+            next_session: AtomicU32::new(FIRST_SESSION),
+            trouble: watch::Sender::new(None),
+        }
     }
 }
 
@@ -57,6 +79,20 @@ impl Provider {
             assert!(is_admitted, "{DELIVERIES_MAX} deliveries are far above what any scenario makes");
         }
         first_answer
+    }
+
+    /// It goes on taking money, and keeps each notice back for `delay`.
+    #[must_use]
+    pub fn trouble(&self, delay: Duration) -> Trouble<'_> {
+        self.trouble.send_replace(Some(delay));
+        Trouble(self)
+    }
+
+    /// False, at once: it is in no trouble.
+    async fn kept_back(&self) -> bool {
+        let Some(delay) = *self.trouble.borrow() else { return false };
+        drop(tokio::time::timeout(delay, self.trouble.subscribe().wait_for(Option::is_none)).await);
+        true
     }
 
     /// Waits until no notice is outstanding.
@@ -114,7 +150,12 @@ impl Delivery {
     /// Returns the moment that was drawn, which latency counts from: waking up later is no excuse.
     async fn wait_until_due(&self, from_ns: u64, delay_ms: u64) -> u64 {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
-        from_ns + delay_ms * 1_000_000
+        // The provider's own trouble is no latency of the cluster.
+        if self.market.provider.kept_back().await {
+            self.market.client.recorder().now_ns()
+        } else {
+            from_ns + delay_ms * 1_000_000
+        }
     }
 
     /// Sends one notice until it is answered for good: accepted, or refused.
@@ -198,5 +239,18 @@ mod tests {
         let Recorded { invokes, provider, .. } = recorded.read(market).await;
         let due_ns = provider[0].at_ns + 7_000_000;
         assert!(invokes.len() >= 3 && invokes.iter().all(|call| call.intended_ns == due_ns), "{invokes:?}");
+    }
+
+    #[tokio::test]
+    async fn a_notice_is_kept_back_for_the_delay_or_until_the_trouble_ends() {
+        let provider = Provider::default();
+        assert!(!provider.kept_back().await);
+        let (down, mut notice) = (provider.trouble(Duration::MAX), Box::pin(provider.kept_back()));
+        assert!(!down.keeps_one_back());
+        assert!(futures_util::FutureExt::now_or_never(&mut notice).is_none() && down.keeps_one_back());
+        drop(down);
+        assert!(notice.await);
+        let _slow = provider.trouble(Duration::from_millis(1));
+        assert!(provider.kept_back().await);
     }
 }

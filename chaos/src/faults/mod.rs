@@ -32,7 +32,8 @@ use crate::cluster::{Cluster, Node, NotThere};
 use crate::history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
 use crate::limits;
 use crate::network::{Direction, Hit, Passage};
-use crate::scenario::{FaultKind, Guards, Hurt};
+use crate::provider::Provider;
+use crate::scenario::{FaultKind, Guards, Hurt, Span};
 use plan::{Plan, PlannedFault};
 use schedule::Schedule;
 use target::Target;
@@ -56,6 +57,7 @@ pub struct Injected {
 /// can no longer be written.
 pub async fn inject(
     cluster: &Cluster,
+    provider: &Provider,
     recorder: &Recorder,
     plan: &Plan,
     guards: &Guards,
@@ -66,7 +68,7 @@ pub async fn inject(
     let mut schedule = Schedule::new(plan, phase_start);
     while let Some(aimed) = schedule.next(cluster).await {
         for one in &aimed {
-            Strike { cluster, recorder, fault: one.fault }.announce(&one.targets)?;
+            Strike { cluster, provider, recorder, fault: one.fault }.announce(&one.targets)?;
         }
         injected.refused = margin::refusal(cluster, guards, &aimed).await;
         if injected.refused.is_some() {
@@ -75,7 +77,7 @@ pub async fn inject(
         let strikes = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
             let mut problems = Vec::new();
             sleep(one.fires_after).await;
-            if (Strike { cluster, recorder, fault: one.fault }).carry_out(&one.targets, &mut problems).await? {
+            if (Strike { cluster, provider, recorder, fault: one.fault }).carry_out(&one.targets, &mut problems).await? {
                 landed(one.fault.kind);
             }
             anyhow::Ok(problems)
@@ -84,7 +86,7 @@ pub async fn inject(
         schedule.undone(Instant::now());
     }
     for fault in schedule.missed() {
-        Strike { cluster, recorder, fault }.announce(&[])?;
+        Strike { cluster, provider, recorder, fault }.announce(&[])?;
     }
     Ok(injected)
 }
@@ -92,6 +94,7 @@ pub async fn inject(
 /// One fault on its way.
 struct Strike<'a> {
     cluster: &'a Cluster,
+    provider: &'a Provider,
     recorder: &'a Recorder,
     fault: &'a PlannedFault,
 }
@@ -135,6 +138,7 @@ impl Strike<'_> {
             Hurt::EndsStarts => self.crash_loop(only(targets)?).await,
             Hurt::Drains => self.drain(only(targets)?, problems).await,
             Hurt::StartsWrongly => self.start_wrongly(only(targets)?).await,
+            Hurt::StopsNotices | Hurt::SlowsNotices => self.keep_notices_back(targets).await,
             Hurt::WrongsClocks => self.wrong_clocks(targets).await,
             Hurt::LimitsCpu => self.limit_cpu(targets).await,
             Hurt::LimitsMemory => self.limit_memory(targets, problems).await,
@@ -232,6 +236,22 @@ impl Strike<'_> {
         for target in targets {
             self.until_there(*target).await?;
         }
+        Ok(has_landed)
+    }
+
+    /// It has landed when a notice was due and not sent.
+    async fn keep_notices_back(&self, targets: &[Target]) -> anyhow::Result<bool> {
+        let note = |stage| targets.iter().try_for_each(|target| self.note(stage, *target));
+        let (begun, lasts) = (Instant::now(), self.fault.lasts());
+        let trouble = self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
+        note(FaultStage::Injected)?;
+        let has_landed = until(lasts, || async { trouble.keeps_one_back() }).await;
+        if has_landed {
+            note(FaultStage::Effective)?;
+        }
+        sleep_until(begun + lasts).await;
+        drop(trouble);
+        note(FaultStage::Healed)?;
         Ok(has_landed)
     }
 

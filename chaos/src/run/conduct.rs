@@ -209,7 +209,16 @@ impl Phases<'_> {
         let landed = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
-        let injected = faults::inject(self.cluster, self.recorder, self.planned, &scenario.guards, faults_from, landed).await;
+        let injected = faults::inject(
+            self.cluster,
+            &self.market.provider,
+            self.recorder,
+            self.planned,
+            &scenario.guards,
+            faults_from,
+            landed,
+        )
+        .await;
         let injected = aftermath.note_of_nodes(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {

@@ -55,6 +55,10 @@ pub enum Hurt {
     Drains,
     /// Processes are started with what is another's, and with their own after they have refused.
     StartsWrongly,
+    /// Notices of payments are kept back, and sent all at once.
+    StopsNotices,
+    /// Notices of payments are delayed.
+    SlowsNotices,
 }
 
 /// By what means it hurts. Of one means, what undoes one fault would undo another that is still on.
@@ -66,6 +70,7 @@ pub enum Means {
     Links,
     Clocks,
     Processors,
+    Provider,
 }
 
 impl Hurt {
@@ -90,6 +95,7 @@ impl Hurt {
             | Self::StartsWrongly
             | Self::LimitsMemory
             | Self::LimitsDescriptors => Means::Processes,
+            Self::StopsNotices | Self::SlowsNotices => Means::Provider,
             Self::LimitsCpu => Means::Processors,
             Self::WrongsClocks => Means::Clocks,
             Self::Pauses => Means::Pauses,

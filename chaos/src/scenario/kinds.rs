@@ -142,6 +142,10 @@ kinds! {
     WrongIdFollower "wrong-id-follower" StartsWrongly "follower" 3;
     /// A follower is started on the data directory of another node that runs, and must find it locked.
     WrongDiskFollower "wrong-disk-follower" StartsWrongly "follower" 3;
+    /// The payment provider takes money and tells no node of it; then all its notices come at once.
+    ProviderDown "provider-down" StopsNotices "" 1;
+    /// Each of its notices comes `delay` later.
+    ProviderSlow "provider-slow" SlowsNotices "" 1;
 }
 
 impl FaultKind {
@@ -183,7 +187,13 @@ impl FaultKind {
         !is_of_links
             && !matches!(
                 self.hurt(),
-                Hurt::WrongsClocks | Hurt::LimitsCpu | Hurt::LowersDisks | Hurt::SlowsDisks | Hurt::Drains
+                Hurt::WrongsClocks
+                    | Hurt::LimitsCpu
+                    | Hurt::LowersDisks
+                    | Hurt::SlowsDisks
+                    | Hurt::Drains
+                    | Hurt::StopsNotices
+                    | Hurt::SlowsNotices
             )
     }
 

@@ -8,7 +8,7 @@ use super::{CrashPoint, Limit, Packets, Span};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Parameters {
-    /// Of links that are slowed: each way, and up to half of it more.
+    /// Of links that are slowed: each way, and up to half of it more. Of disks and notices: so much.
     pub delay: Option<Span>,
     /// Of links that lose or change what they carry.
     pub packets: Option<Packets>,

@@ -23,7 +23,7 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, told: &Para
     );
     let always_of = |wanted: Hurt| if hurt == wanted { Has::Always } else { Has::Never };
     let delay = match hurt {
-        Hurt::Slows | Hurt::SlowsDisks => Has::Always,
+        Hurt::Slows | Hurt::SlowsDisks | Hurt::SlowsNotices => Has::Always,
         _ if hits_packets(hurt) => Has::Perhaps,
         _ => Has::Never,
     };
