@@ -1,6 +1,7 @@
 # Three nodes, Prometheus with the rules and alerts, and Grafana with the dashboards, on one machine. README.md says how to start it.
 #
 # `make image` makes the image of the nodes. What is published is published on loopback alone: nothing here is encrypted.
+# The containers run as users of their own: the mounted folders, and the files that they read there, must be world-readable.
 x-node: &node
   image: ${STAMPEDE_IMAGE:-stampede}
   command: [node, --config, /etc/stampede/containers/cluster.toml]

@@ -1,6 +1,8 @@
 #!/bin/sh
 # Makes a container image of one program, without a registry: image.sh TAG PROGRAM [DOCKERFILE]
 set -eu
+# What is made here belongs to root in the image, and the program runs as another user.
+umask 022
 tag=$1 program=$2
 dockerfile=${3:-$(dirname "$0")/Dockerfile}
 context=$(mktemp -d)

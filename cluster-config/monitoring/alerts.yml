@@ -5,11 +5,12 @@ groups:
   - name: stampede-alerts-watchdog
     rules:
       - alert: StampedeWatchdog
-        expr: vector(1)
+        # Without targets no other alert can fire, so this one must stop. A target that is down still counts.
+        expr: cluster:stampede_targets:count > 0
         labels:
           severity: none
         annotations:
-          summary: 'This alert always fires'
+          summary: 'Prometheus watches {{ $labels.cluster }}'
           description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
           runbook_url: runbooks/StampedeWatchdog.md
 
@@ -74,7 +75,7 @@ groups:
           description: 'The cluster serves, but {{ $value }} more voters may fail.'
           runbook_url: runbooks/StampedeZeroFaultTolerance.md
       - alert: StampedeTwoLeadersInOneTerm
-        expr: count_values without (instance, pod) ("term", stampede_raft_term and stampede_raft_is_leader == 1) > 1
+        expr: count_values by (cluster, job) ("term", stampede_raft_term and stampede_raft_is_leader == 1) > 1
         labels:
           severity: critical
         annotations:
@@ -82,7 +83,9 @@ groups:
           description: '{{ $value }} nodes lead in term {{ $labels.term }}, which Raft rules out: a serial may be issued twice.'
           runbook_url: runbooks/StampedeTwoLeadersInOneTerm.md
       - alert: StampedeFrequentLeaderChanges
-        expr: cluster:stampede_raft_leader_changes:increase15m > 3
+        # A rolling restart is at worst one hand-over a voter. One more for the first leader that a node sees after its start, and
+        # one because `increase` extrapolates.
+        expr: cluster:stampede_raft_leader_changes:increase15m > cluster:stampede_raft_voters:max + 2
         for: 5m
         labels:
           severity: warning
@@ -212,7 +215,7 @@ groups:
           description: '{{ $value | humanizePercentage }} of the writes ended with an unknown outcome in the last 5 minutes.'
           runbook_url: runbooks/StampedeOutcomesUnknown.md
       - alert: StampedeClockSkew
-        expr: max without (instance, pod) (abs(stampede_clock_offset_seconds)) > 0.25
+        expr: max by (cluster, job, node) (abs(stampede_clock_offset_seconds)) > 0.25
         for: 5m
         labels:
           severity: warning
@@ -546,7 +549,7 @@ groups:
           description: 'Orders are placed, but {{ $value }} payments were recorded in 30 minutes: a gateway or its way to us is broken.'
           runbook_url: runbooks/StampedePaymentsSilent.md
       - alert: StampedePaymentSignatureFailures
-        expr: sum without (instance, pod) (increase(stampede_webhook_notices_total{outcome=~"forged|not_configured"}[5m])) > 0
+        expr: sum by (cluster, job, gateway, outcome) (increase(stampede_webhook_notices_total{outcome=~"forged|not_configured"}[5m])) > 0
         for: 5m
         labels:
           severity: warning
@@ -555,7 +558,7 @@ groups:
           description: '{{ $value | humanize }} notices in 5 minutes ended as {{ $labels.outcome }}: a key was replaced or is missing here, or somebody tries.'
           runbook_url: runbooks/StampedePaymentSignatureFailures.md
       - alert: StampedePaymentNoticesUnrecorded
-        expr: sum without (instance, pod) (increase(stampede_webhook_notices_total{outcome=~"reversed|unknown|unusable|conflict"}[15m])) > 0
+        expr: sum by (cluster, job, gateway, outcome) (increase(stampede_webhook_notices_total{outcome=~"reversed|unknown|unusable|conflict"}[15m])) > 0
         labels:
           severity: warning
         annotations:

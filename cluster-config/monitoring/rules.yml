@@ -7,32 +7,33 @@
 # highest value falls by a few entries when the node that had it dies. `rate` takes each of both for a reset and adds the whole
 # value. So speeds of the ledger are the `delta` of the maximum.
 #
-# The scrape configuration gives every target the labels `job="stampede"` and `cluster`.
+# The scrape configuration gives every target the labels `job="stampede"` and `cluster`. Series of nodes are grouped `by` these and the
+# metric's own labels, never `without`: a target may have any other (a zone, a rack), which would split its cluster.
 groups:
   - name: stampede-cluster
     rules:
       - record: cluster:stampede_up:sum
-        expr: sum without (instance, pod) (up{job="stampede"})
+        expr: sum by (cluster, job) (up{job="stampede"})
       - record: cluster:stampede_targets:count
-        expr: count without (instance, pod) (up{job="stampede"})
+        expr: count by (cluster, job) (up{job="stampede"})
       - record: cluster:stampede_raft_voters:max
-        expr: max without (instance, pod) (stampede_raft_voters)
+        expr: max by (cluster, job) (stampede_raft_voters)
       - record: cluster:stampede_raft_learners:max
-        expr: max without (instance, pod) (stampede_raft_learners)
+        expr: max by (cluster, job) (stampede_raft_learners)
       - record: cluster:stampede_raft_has_leader:max
-        expr: max without (instance, pod) (stampede_raft_has_leader)
+        expr: max by (cluster, job) (stampede_raft_has_leader)
       - record: cluster:stampede_raft_leaders:sum
-        expr: sum without (instance, pod) (stampede_raft_is_leader)
+        expr: sum by (cluster, job) (stampede_raft_is_leader)
       - record: cluster:stampede_raft_failure_tolerance:min
-        expr: min without (instance, pod) (stampede_raft_failure_tolerance)
+        expr: min by (cluster, job) (stampede_raft_failure_tolerance)
       - record: cluster:stampede_raft_term:max
-        expr: max without (instance, pod) (stampede_raft_term)
+        expr: max by (cluster, job) (stampede_raft_term)
       - record: cluster:stampede_raft_applied_index:max
-        expr: max without (instance, pod) (stampede_raft_applied_index)
+        expr: max by (cluster, job) (stampede_raft_applied_index)
       - record: cluster:stampede_raft_replication_lag_entries:max
-        expr: max without (instance, pod) (stampede_raft_replication_lag_entries)
+        expr: max by (cluster, job, peer) (stampede_raft_replication_lag_entries)
       - record: cluster:stampede_raft_leader_changes:increase15m
-        expr: max without (instance, pod) (increase(stampede_raft_leader_changes_seen_total[15m]))
+        expr: max by (cluster, job) (increase(stampede_raft_leader_changes_seen_total[15m]))
 
   - name: stampede-nodes
     rules:
@@ -45,36 +46,36 @@ groups:
       - record: instance:stampede_raft_proposal_commit_duration_seconds:p99_5m
         expr: histogram_quantile(0.99, rate(stampede_raft_proposal_commit_duration_seconds_bucket[5m]))
       - record: cluster:stampede_raft_proposals:rate5m
-        expr: sum without (instance, pod) (rate(stampede_raft_proposals_total[5m]))
+        expr: sum by (cluster, job, outcome) (rate(stampede_raft_proposals_total[5m]))
       - record: cluster:stampede_admission_shed:rate5m
-        expr: sum without (instance, pod) (rate(stampede_admission_shed_total[5m]))
+        expr: sum by (cluster, job, class) (rate(stampede_admission_shed_total[5m]))
       - record: cluster:stampede_webhook_notices:rate5m
-        expr: sum without (instance, pod) (rate(stampede_webhook_notices_total[5m]))
+        expr: sum by (cluster, job, gateway, outcome) (rate(stampede_webhook_notices_total[5m]))
 
   - name: stampede-business
     rules:
       - record: cluster:stampede_orders:max
-        expr: max without (instance, pod) (stampede_orders)
+        expr: max by (cluster, job, state) (stampede_orders)
       - record: cluster:stampede_paid_not_issued_orders:max
-        expr: max without (instance, pod) (stampede_paid_not_issued_orders)
+        expr: max by (cluster, job) (stampede_paid_not_issued_orders)
       - record: cluster:stampede_refunds_due_orders:max
-        expr: max without (instance, pod) (stampede_refunds_due_orders)
+        expr: max by (cluster, job, reason) (stampede_refunds_due_orders)
       - record: cluster:stampede_refunds_due_amount_idr:max
-        expr: max without (instance, pod) (stampede_refunds_due_amount_idr)
+        expr: max by (cluster, job, reason) (stampede_refunds_due_amount_idr)
       - record: cluster:stampede_oldest_refund_due_age_seconds:max
-        expr: max without (instance, pod) (stampede_oldest_refund_due_age_seconds)
+        expr: max by (cluster, job) (stampede_oldest_refund_due_age_seconds)
       - record: cluster:stampede_stock_free_serials:max
-        expr: max without (instance, pod) (stampede_stock_free_serials)
+        expr: max by (cluster, job, series) (stampede_stock_free_serials)
       - record: cluster:stampede_stock_reserved_serials:max
-        expr: max without (instance, pod) (stampede_stock_reserved_serials)
+        expr: max by (cluster, job, series) (stampede_stock_reserved_serials)
       - record: cluster:stampede_stock_capacity_serials:max
-        expr: max without (instance, pod) (stampede_stock_capacity_serials)
+        expr: max by (cluster, job, series) (stampede_stock_capacity_serials)
       - record: cluster:stampede_payments:max
-        expr: max without (instance, pod) (stampede_payments_total)
+        expr: max by (cluster, job, outcome) (stampede_payments_total)
       - record: cluster:stampede_serials_issued:max
-        expr: max without (instance, pod) (stampede_serials_issued_total)
+        expr: max by (cluster, job, series) (stampede_serials_issued_total)
       - record: cluster:stampede_documents_stamped:max
-        expr: max without (instance, pod) (stampede_documents_stamped_total)
+        expr: max by (cluster, job) (stampede_documents_stamped_total)
       # All orders that were ever placed: no order is forgotten.
       - record: cluster:stampede_orders:sum
         expr: sum without (state) (cluster:stampede_orders:max)

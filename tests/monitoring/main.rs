@@ -20,7 +20,7 @@ use serde_json::Value;
 const OF_PROMETHEUS: [&str; 2] = ["up", "ALERTS"];
 /// Of the drill tool, which serves it while it runs (chaos/README.md).
 const OF_DRILLS: [&str; 2] = ["stampede_drill_active", "stampede_drill_faults_total"];
-/// It proves the way of alerts: it never ends, and has no value to tell.
+/// It proves the way of alerts: it fires while all is well, and has no value to tell.
 const WATCHDOG: &str = "StampedeWatchdog";
 
 fn alerts() -> Vec<Rule> {
@@ -74,7 +74,7 @@ fn each_alert_is_shown_to_fire_and_not_to_fire() {
     let mut problems = Vec::new();
     for alert in alerts() {
         for (fires, what) in [(true, "fires"), (false, "does not fire")] {
-            let is_shown = checks.contains(&(alert.name.clone(), fires)) || (alert.name == WATCHDOG && !fires);
+            let is_shown = checks.contains(&(alert.name.clone(), fires));
             if !is_shown {
                 problems.push(format!("no test shows that {} {what}", alert.name));
             }

@@ -755,11 +755,22 @@ tests:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x10 0 1x40'}
       - {series: 'up{cluster="c",job="stampede",instance="2"}', values: '1x11 0 1x40'}
       - {series: 'up{cluster="c",job="stampede",instance="3"}', values: '1x12 0 1x40'}
+      # Each leads when its turn comes. The first sees its own hand-over, a leader after its start, and two more hand-overs.
+      - {series: 'stampede_raft_leader_changes_seen_total{cluster="c",job="stampede",instance="1"}', values: '2x9 3 stale 1 2 3x30'}
     alert_rule_test:
       - {eval_time: 14m, alertname: StampedeZeroFaultTolerance, exp_alerts: []}
       - {eval_time: 15m, alertname: StampedeZeroFaultTolerance, exp_alerts: []}
       - {eval_time: 15m, alertname: StampedeMembersDown, exp_alerts: []}
       - {eval_time: 15m, alertname: StampedeInsufficientMembers, exp_alerts: []}
+      - {eval_time: 20m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
+  - name: 'Five nodes are restarted, and each leads when its turn comes'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1"}', values: '5x40'}
+      - {series: 'stampede_raft_leader_changes_seen_total{cluster="c",job="stampede",instance="1"}', values: '2x19 3 1 2 3 5x20'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
+      - {eval_time: 34m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
   - name: 'A single node never had a tolerance'
     interval: 1m
     input_series:
@@ -1299,3 +1310,48 @@ tests:
               description: '10 starts in 30 minutes.'
               runbook_url: 'runbooks/StampedeNodeRestarting.md'
               summary: 'Node 2 starts again and again'
+  - name: 'Nodes in three zones are one cluster'
+    interval: 1m
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1",zone="z1"}', values: '1x20'}
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1",zone="z1"}', values: '3x20'}
+      - {series: 'stampede_raft_learners{cluster="c",job="stampede",instance="1",zone="z1"}', values: '0x20'}
+      - {series: 'up{cluster="c",job="stampede",instance="2",zone="z2"}', values: '1x20'}
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="2",zone="z2"}', values: '3x20'}
+      - {series: 'stampede_raft_learners{cluster="c",job="stampede",instance="2",zone="z2"}', values: '0x20'}
+      - {series: 'up{cluster="c",job="stampede",instance="3",zone="z3"}', values: '1x20'}
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="3",zone="z3"}', values: '3x20'}
+      - {series: 'stampede_raft_learners{cluster="c",job="stampede",instance="3",zone="z3"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: StampedeInsufficientMembers, exp_alerts: []}
+      - {eval_time: 20m, alertname: StampedeMemberNotScraped, exp_alerts: []}
+  - name: 'Two leaders in one term, each in its zone'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_is_leader{cluster="c",job="stampede",instance="1",zone="z1"}', values: '1x5'}
+      - {series: 'stampede_raft_term{cluster="c",job="stampede",instance="1",zone="z1"}', values: '4x5'}
+      - {series: 'stampede_raft_is_leader{cluster="c",job="stampede",instance="2",zone="z2"}', values: '1x5'}
+      - {series: 'stampede_raft_term{cluster="c",job="stampede",instance="2",zone="z2"}', values: '4x5'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: StampedeTwoLeadersInOneTerm
+        exp_alerts:
+          - exp_labels: {severity: 'critical', term: '4', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: '2 nodes lead in term 4, which Raft rules out: a serial may be issued twice.'
+              runbook_url: 'runbooks/StampedeTwoLeadersInOneTerm.md'
+              summary: 'c has two leaders in term 4'
+  - name: 'The watchdog goes on while a target is down, and stops when the last one vanishes'
+    interval: 1m
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x4 0x4 stale'}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: StampedeWatchdog
+        exp_alerts:
+          - exp_labels: {severity: 'none', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
+              runbook_url: 'runbooks/StampedeWatchdog.md'
+              summary: 'Prometheus watches c'
+      - {eval_time: 10m, alertname: StampedeWatchdog, exp_alerts: []}

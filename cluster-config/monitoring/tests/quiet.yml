@@ -276,11 +276,11 @@ tests:
       - eval_time: 8h
         alertname: StampedeWatchdog
         exp_alerts:
-          - exp_labels: {severity: 'none'}
+          - exp_labels: {severity: 'none', cluster: 'c', job: 'stampede'}
             exp_annotations:
               description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
               runbook_url: 'runbooks/StampedeWatchdog.md'
-              summary: 'This alert always fires'
+              summary: 'Prometheus watches c'
       - {eval_time: 8h, alertname: StampedeMembersDown, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeMemberNotScraped, exp_alerts: []}
