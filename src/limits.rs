@@ -58,6 +58,8 @@ pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
 pub const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
 pub const LOG_WRITE_BUFFERS: i32 = 3;
 pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
+/// One flush and two merges. Both stores share their threads: a merge of the log, which a stop waits to end, stands behind none of the ledger.
+pub const LOG_BACKGROUND_JOBS: i32 = 3;
 /// Jobs that wait for the ledger's thread. Each caller waits for its answer, so there are never more than callers.
 pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Memory of one generation of the ledger: write buffers, then cache, which holds indexes and bloom filters too. Two generations
@@ -106,7 +108,9 @@ pub const SNAPSHOTS_KEPT: usize = 2;
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.
 pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
-/// Files of one snapshot: at 64 MiB a file far more than any ledger needs.
+/// Those of its files that are open while its records are counted: the least that RocksDB takes.
+pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
+/// Files of one snapshot: at 128 MiB a file far more than any ledger needs.
 pub const SNAPSHOT_FILES_MAX: usize = 10_000;
 /// Members of one cluster. Every entry goes to each; more make writes slower, not safer.
 pub const MEMBERS_MAX: usize = 7;
@@ -191,11 +195,13 @@ pub const CALLS_STAMPING_MAX: usize = 7_168;
 pub const CALLS_READ_MAX: usize = 6_144;
 /// The same, when a new order, a batch or a stream comes.
 pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
-/// Bytes that have come of the batch calls under way on a node, from which on no batch is let in, and no new order: hundreds of full
+/// Bytes that the batch calls under way on a node take, from which on no batch is let in, and no new order: hundreds of full
 /// ones, of which a few fill the queue.
 pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
 /// The same, from which on those that were let in and are still coming are turned away.
 pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
+/// What a command of one counts for beside its bytes on the wire: decoded, and with its answer.
+pub const BATCH_COMMAND_BYTES: usize = 512;
 /// Streams of batches that are open on a node: one message of each may lie here half.
 pub const STREAM_CALLS_MAX: usize = 64;
 /// Bytes of a call on the client port that is no batch; all have less than 1 KiB.

@@ -212,7 +212,8 @@ impl Writer {
             for queued in group {
                 match (&result, &queued.write) {
                     (Ok(()), LogWrite::Append(_)) => self.times.persist_us.record_us(queued.queued_at.elapsed()),
-                    (Ok(()), LogWrite::Purge { through }) => self.sweeper.purged(through.index),
+                    // A sweep would write out the vote that this bug keeps in memory.
+                    (Ok(()), LogWrite::Purge { through }) if !planted::is(6) => self.sweeper.purged(through.index),
                     _ => {}
                 }
                 (queued.done)(result.clone());
@@ -308,6 +309,7 @@ fn options() -> Options {
     options.set_compression_type(DBCompressionType::None);
     options.set_write_buffer_size(limits::LOG_WRITE_BUFFER_BYTES);
     options.set_max_write_buffer_number(limits::LOG_WRITE_BUFFERS);
+    options.set_max_background_jobs(limits::LOG_BACKGROUND_JOBS);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);

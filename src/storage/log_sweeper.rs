@@ -1,7 +1,7 @@
 //! Gives the room of purged records back to the disk.
 //!
 //! To RocksDB a purge is one more record: the tables that it has emptied stay until enough has been appended for the next merge, on a
-//! quiet day for hours. Merging them takes too long for the log's writer, so it has a thread of its own.
+//! quiet day for hours. Merging them may write all that is kept once more: too long for the log's writer, so it has a thread of its own.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -27,7 +27,7 @@ impl Sweeper {
         let (log, through) = (db.clone(), purged_through.clone());
         let sweep = move || {
             for () in woken {
-                // A failure of the disk is told to the next write, as that of any other merge.
+                // As of any other merge: without room nothing changes, and what else fails is told to the next write.
                 log.compact_range(Some(keys::log_entry(0)), Some(keys::log_entry(through.load(Ordering::SeqCst))));
             }
         };

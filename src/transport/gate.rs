@@ -205,7 +205,7 @@ where
                 Ok(frame) => frame.into_data().unwrap_or_default(),
                 Err(status) => return Ok(status.into_http()),
             };
-            if !under_way.grows_by(piece.len()) {
+            if !under_way.has_grown_to(whole.len() + piece.len()) {
                 drop((whole, piece, under_way));
                 let refusal = self.refuse(self.shared.refused(Kind::Batch, "SubmitBatch"), body);
                 return match refusal {
@@ -395,7 +395,8 @@ mod tests {
         let gate = gate([999; KINDS], [999; KINDS], Arc::default());
         let largest = Bytes::from(vec![0; limits::CLIENT_MESSAGE_BYTES_MAX]);
         let batch = || gate.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
-        let mut kept: Vec<_> = (0..limits::BATCHES_BYTES_MAX / largest.len()).map(|_| batch()).collect();
+        let each_bytes = largest.len() + limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES;
+        let mut kept: Vec<_> = (0..limits::BATCHES_BYTES_MAX / each_bytes).map(|_| batch()).collect();
         let one_more = batch();
         assert!(kept.iter_mut().all(|read| read.now_or_never().is_none()));
         let Ok(told) = one_more.now_or_never().expect("it is answered");

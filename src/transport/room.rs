@@ -2,7 +2,8 @@
 //!
 //! The bounds of all calls together are nested (`gate`). No new order comes in while a gateway's notice is turned away, or a batch, in
 //! which there may be payments: neither by a call of its own nor on a stream that is open already. So batches are bounded by the bytes
-//! that have come of them, and not by their number: many small ones, or slow ones, would keep out everybody's orders.
+//! that have come of them, and not by their number: many small ones, or slow ones, would keep out everybody's orders. Streams are
+//! bounded as connections are: one too many is not opened, and that holds up nothing else.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -177,9 +178,11 @@ impl UnderWay {
         self.was_served = was_served;
     }
 
-    /// More of a batch has come. False: there is no room for it.
-    pub(super) fn grows_by(&mut self, bytes: usize) -> bool {
-        self.batch_bytes += bytes;
+    /// So much of a batch has come by now. False: there is no room for it.
+    pub(super) fn has_grown_to(&mut self, wire_bytes: usize) -> bool {
+        // The shortest command has two bytes.
+        let takes = wire_bytes + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
+        let bytes = takes - std::mem::replace(&mut self.batch_bytes, takes);
         self.room.batches_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= limits::BATCHES_BYTES_MAX
     }
 }

@@ -153,6 +153,7 @@ impl ClusterFile {
             Hurt::Ends if !kind.is_orderly() => (has(|node| &node.kill), "kill and start"),
             Hurt::Pauses => (has(|node| &node.pause), "pause and resume"),
             Hurt::Cuts => (!self.cuts.is_empty(), "cut and heal"),
+            Hurt::StopsNotices | Hurt::SlowsNotices => return Ok(()),
             _ => bail!("{} can be done only to nodes that the tool starts itself", kind.name()),
         };
         ensure!(is_there, "this cluster file has no command for {commands}, which {} takes", kind.name());

@@ -75,7 +75,9 @@ pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
 
 /// Changes nothing in `dir`.
 pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
-    digest_of(&DB::open_for_read_only(&super::generation::options(), dir, false).map_err(rocks("open a snapshot"))?)
+    let mut options = super::generation::options();
+    options.set_max_open_files(crate::limits::SNAPSHOT_OPEN_FILES_MAX);
+    digest_of(&DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?)
 }
 
 fn digest_of(source: &impl Source) -> Result<StateDigest, StorageError> {

@@ -53,8 +53,8 @@ struct Shared {
     meta: LedgerMeta,
     /// The directory goes with the last clone.
     retired: AtomicBool,
-    /// Its records were found to make its digest.
-    is_counted: AtomicBool,
+    /// Its records were found to make its digest. Locked while they are counted.
+    is_counted: Mutex<bool>,
 }
 
 impl Drop for Shared {
@@ -88,13 +88,8 @@ impl RocksSnapshot {
     fn new(dir: PathBuf, manifest: SnapshotManifest, retired: bool) -> Result<Self, StorageError> {
         let meta = manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
         let meta = meta_from_proto(meta)?;
-        let shared = Shared {
-            dir: Mutex::new(dir),
-            manifest,
-            meta,
-            retired: AtomicBool::new(retired),
-            is_counted: AtomicBool::new(false),
-        };
+        let shared =
+            Shared { dir: Mutex::new(dir), manifest, meta, retired: AtomicBool::new(retired), is_counted: Mutex::new(false) };
         Ok(Self { shared: Arc::new(shared) })
     }
 

@@ -8,13 +8,12 @@ use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{RocksSnapshot, io, sync_dir};
+use super::{RocksSnapshot, io, lock, sync_dir};
 use crate::limits;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::corrupt;
@@ -70,13 +69,14 @@ impl RocksSnapshot {
 
     /// A record that was damaged before the snapshot was built passes every checksum, and would end each node that installs it.
     fn count_records(&self) -> Result<(), StorageError> {
-        if !self.shared.is_counted.load(Ordering::Relaxed) {
+        let mut is_counted = lock(&self.shared.is_counted);
+        if !*is_counted {
             let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
             if scanned != promised {
                 let cause = format_args!("it should hold digest {promised}, but scans as {scanned}");
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));
             }
-            self.shared.is_counted.store(true, Ordering::Relaxed);
+            *is_counted = true;
         }
         Ok(())
     }
