@@ -371,6 +371,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
 
     /// Back to their places in line. `not_done`: nothing happened, for this reason.
     fn again(&self, calls: Vec<Call<RT>>, not_done: Option<RetryReason>, flight: Flight) {
+        // The next leader is asked at once: a pause would be most of what a hand-over costs.
+        let is_same_leader = self.target.leadership().current() == Some(flight.under);
         let stopped = self.landed(flight, |queue| {
             queue.flights.failed(flight);
             // Looked at together with the push: a call that is queued after the stop would wait for ever.
@@ -386,7 +388,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 queue.lines.put_back(call);
             }
             queue.last_failure = not_done.map(|reason| (reason, flight.under)).or(queue.last_failure);
-            queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
+            if is_same_leader {
+                queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
+            }
             None
         });
         match stopped {
