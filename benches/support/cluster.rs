@@ -35,7 +35,7 @@ impl Cluster {
     pub async fn start() -> Self {
         let folder = TempDir::new().expect("temporary folder");
         fs::write(folder.path().join("serials.key"), "07".repeat(32)).expect("key file");
-        let mut cluster = Self { folder, ports: (0..3).map(|_| free_ports()).collect(), processes: vec![None, None, None] };
+        let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None] };
         for node in cluster.nodes() {
             fs::write(cluster.config_file(node), cluster.config(node)).expect("configuration file");
             cluster.spawn(node);
@@ -208,9 +208,9 @@ fn index(node: u64) -> usize {
     usize::try_from(node - 1).expect("three nodes")
 }
 
-fn free_ports() -> Ports {
-    // All four are bound at once, so that they differ; they are free again when the listeners drop.
-    let listeners: Vec<_> = (0..4).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
-    let port = |at: usize| listeners[at].local_addr().expect("bound").port();
-    Ports { client: port(0), peer: port(1), admin: port(2), metrics: port(3) }
+fn free_ports() -> Vec<Ports> {
+    // All are bound at once, so that they differ; they are free again when the listeners drop.
+    let listeners: Vec<_> = (0..3 * 4).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
+    let ports: Vec<u16> = listeners.iter().map(|listener| listener.local_addr().expect("bound").port()).collect();
+    ports.chunks(4).map(|four| Ports { client: four[0], peer: four[1], admin: four[2], metrics: four[3] }).collect()
 }

@@ -5,6 +5,7 @@ pub mod failed;
 pub mod load;
 pub mod overload;
 pub mod restarts;
+pub mod rush;
 pub mod scrape;
 #[path = "../../tests/cluster/unsent.rs"]
 pub mod unsent;

@@ -12,12 +12,11 @@ use tonic::transport::Channel;
 
 use super::cluster::Cluster;
 use super::failed::Failed;
-use super::load::{self, Manners, Rush};
+use super::load;
+use super::rush::{Manners, PORTALS, Rush, rush};
 
 /// Rushes of each kind of portal.
-const ROUNDS: usize = 3;
-/// Of a rush: more than HTTP/2 alone would hold back.
-const PORTAL_CONNECTIONS: usize = 32;
+const ROUNDS: usize = 5;
 const GATEWAY_CONNECTIONS: usize = 8;
 /// Of the peak: nearly as many as are let in. Fewer make smaller log entries than a rush does, and find too little.
 const CALLERS: usize = 512;
@@ -25,7 +24,7 @@ const PEAK_WINDOW: Duration = Duration::from_secs(10);
 /// Long enough for a steady state behind the moment in which the queues fill up.
 const RUSH_WINDOW: Duration = Duration::from_secs(20);
 const TIMES_THE_PEAK: f64 = 3.0;
-/// Of the peak, in percent: what is asked of a cluster whose portals heed `RetryInfo`.
+/// Of the peak, in percent.
 const GOODPUT_ASKED_PERCENT: f64 = 90.0;
 
 /// # Errors
@@ -50,14 +49,14 @@ pub async fn overload(cluster: &Cluster) -> Result<(), Failed> {
 /// Payments that were turned away.
 async fn rounds(cluster: &Cluster, leader: u64) -> Result<u64, Failed> {
     let address = cluster.client_address(leader);
-    let portals = load::channels(&address, PORTAL_CONNECTIONS).await;
+    let portals = load::channels(&address, PORTALS).await;
     let gateway = load::channels(&address, GATEWAY_CONNECTIONS).await;
     let (mut held_back, mut deaf, mut shed) = (Vec::new(), Vec::new(), 0);
     let mut before = peak(&portals).await?;
     for round in 1..=ROUNDS {
         for (manners, percents) in [(Manners::HoldsBack, &mut held_back), (Manners::Deaf, &mut deaf)] {
             let begun = CoreTimes::now();
-            let seen = load::rush(&portals, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
+            let seen = rush(&address, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
             let busy = begun.busy_percents();
             let after = peak(&portals).await?;
             println!("round {round}: peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
@@ -68,9 +67,8 @@ async fn rounds(cluster: &Cluster, leader: u64) -> Result<u64, Failed> {
             before = after;
         }
     }
-    let asked = format!("{GOODPUT_ASKED_PERCENT:.0} % is asked for");
-    print_median("HoldsBack", &mut held_back, &asked);
-    print_median("Deaf", &mut deaf, "each refusal is an exchange of its own");
+    print_median("HoldsBack", &mut held_back);
+    print_median("Deaf", &mut deaf);
     Ok(shed)
 }
 
@@ -95,10 +93,12 @@ fn told(manners: Manners, peak: f64, seen: &Rush) -> f64 {
     percent
 }
 
-fn print_median(who: &str, percents: &mut [f64], note: &str) {
+fn print_median(who: &str, percents: &mut [f64]) {
     percents.sort_by(f64::total_cmp);
     let (least, median, most) = (percents[0], percents[percents.len() / 2], percents[percents.len() - 1]);
-    println!("portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); {note}");
+    println!(
+        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); {GOODPUT_ASKED_PERCENT:.0} % is asked for"
+    );
 }
 
 /// Ticks of each core since the machine was started: idle, and all. A client whose core is full measures itself.

@@ -1,10 +1,14 @@
 //! What buyers feel of a rolling restart, beside what they feel of a hand-over; and how soon a node with a large ledger is back.
+//!
+//! The nodes share two cores and a disk here, as those of no real cluster do, and any process that starts or ends holds up all others. So
+//! the hand-over is measured twice: on a quiet machine, and while another cluster on it, an idle one, is restarted at the same pace.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::future::join;
 use stampede::proto::admin::TransferLeaderRequest;
 use stampede::proto::v1::GetOrderRequest;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -29,6 +33,8 @@ const STARTS: usize = 5;
 enum Step {
     Nothing,
     HandOver,
+    NothingBeside,
+    HandOverBeside,
     StopLeader,
     StopFollower,
     Start,
@@ -79,9 +85,14 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), Failed> {
     let mut steps = Vec::new();
     for _ in 0..ROUNDS {
         steps.push((Step::Nothing, felt(async {}).await));
-        let mut leader = cluster.admin(cluster.leader().await);
-        let hand_over = async { leader.transfer_leader(TransferLeaderRequest::default()).await.expect("a hand-over") };
-        steps.push((Step::HandOver, felt(hand_over).await));
+        steps.push((Step::HandOver, felt(hand_over(cluster)).await));
+    }
+    let mut other = Cluster::start().await;
+    for _ in 0..ROUNDS {
+        steps.extend(beside_restarts(&mut other, async || {}).await.map(|felt| (Step::NothingBeside, felt)));
+        steps.extend(
+            beside_restarts(&mut other, async || hand_over(cluster).await).await.map(|felt| (Step::HandOverBeside, felt)),
+        );
         for node in cluster.nodes() {
             let step = if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
             let stop = async {
@@ -102,6 +113,20 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), Failed> {
     Ok(())
 }
 
+async fn hand_over(cluster: &Cluster) {
+    cluster.admin(cluster.leader().await).transfer_leader(TransferLeaderRequest::default()).await.expect("a hand-over");
+}
+
+/// `step` with each stop and each start of the nodes of `other`.
+async fn beside_restarts(other: &mut Cluster, step: impl AsyncFn()) -> std::vec::IntoIter<Range<Instant>> {
+    let mut steps = Vec::new();
+    for node in other.nodes() {
+        steps.push(felt(join(step(), other.terminate(node))).await);
+        steps.push(felt(join(step(), other.restart(node))).await);
+    }
+    steps.into_iter()
+}
+
 async fn felt(step: impl Future) -> Range<Instant> {
     let begun = Instant::now();
     step.await;
@@ -115,6 +140,8 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
     for (what, wanted) in [
         ("nothing", &[Step::Nothing][..]),
         ("a hand-over", &[Step::HandOver]),
+        ("nothing, beside other restarts", &[Step::NothingBeside]),
+        ("a hand-over, beside those", &[Step::HandOverBeside]),
         ("any step of a rolling restart", &[Step::StopLeader, Step::StopFollower, Step::Start]),
         ("  SIGTERM of the leader", &[Step::StopLeader]),
         ("  SIGTERM of a follower", &[Step::StopFollower]),

@@ -1,0 +1,180 @@
+//! Buyers who come whether or not those before them were served.
+//!
+//! Their orders go straight over HTTP/2. tonic's client takes several times as long for a refused call as the node does: with it one core
+//! could not offer three times what another serves, and what was measured was the client.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use h2::client::SendRequest;
+use hyper::{HeaderMap, Request};
+use prost::Message;
+use stampede::proto::v1::PlaceOrderRequest;
+use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use tokio::net::TcpStream;
+use tonic::transport::Channel;
+use tonic::{Code, Status};
+use tonic_types::StatusExt;
+
+use super::load::Buyer;
+
+/// Each with a connection: more than HTTP/2 alone would hold back.
+pub const PORTALS: usize = 32;
+
+/// What became of buyers who came faster than they could be served.
+#[derive(Default)]
+pub struct Rush {
+    pub issued: AtomicU64,
+    /// Who found their portal waiting, as it had been told to, and left.
+    pub held_back: AtomicU64,
+    /// New orders, and confirmations of money, that were turned away as too much.
+    pub orders_shed: AtomicU64,
+    pub payments_shed: AtomicU64,
+    /// Anything else, such as a deadline.
+    pub failed: AtomicU64,
+    /// Orders issued a second between the first quarter of the arrivals and their end: while the queue fills up, and while it runs
+    /// empty, there is less to issue.
+    pub goodput: Mutex<f64>,
+}
+
+/// What portals make of `RetryInfo`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Manners {
+    /// A portal that was turned away sends no new order before the time that it was told.
+    HoldsBack,
+    /// Whatever it is told, every order is sent.
+    Deaf,
+}
+
+/// Whether a portal sends new orders (a circuit breaker, as in Nygard, *Release It!*).
+enum Door {
+    Open,
+    ClosedUntil(Instant),
+    /// One order was sent to see whether it is taken.
+    Trying,
+}
+
+#[derive(Clone)]
+struct Portal {
+    connection: SendRequest<Bytes>,
+    door: Arc<Mutex<Door>>,
+    manners: Manners,
+}
+
+impl Portal {
+    async fn open(address: &str, manners: Manners) -> Self {
+        let stream = TcpStream::connect(address).await.expect("the node listens");
+        stream.set_nodelay(true).expect("it is connected");
+        let (connection, driven) = h2::client::handshake(stream).await.expect("the node speaks HTTP/2");
+        tokio::spawn(driven);
+        Self { connection, door: Arc::new(Mutex::new(Door::Open)), manners }
+    }
+
+    /// The headers of the answer that have its status.
+    async fn place(&self, order: &PlaceOrderRequest) -> Result<HeaderMap, h2::Error> {
+        let call = Request::post("http://node/stampede.v1.IssuanceService/PlaceOrder");
+        let call = call.header("content-type", "application/grpc").header("te", "trailers").body(()).expect("valid");
+        let (answer, mut body) = self.connection.clone().ready().await?.send_request(call, false)?;
+        // Not compressed, and so long.
+        body.send_data([&[0][..], &(order.encoded_len() as u32).to_be_bytes(), &order.encode_to_vec()].concat().into(), true)?;
+        let (head, mut rest) = answer.await?.into_parts();
+        while let Some(piece) = rest.data().await {
+            rest.flow_control().release_capacity(piece?.len())?;
+        }
+        Ok(rest.trailers().await?.unwrap_or(head.headers))
+    }
+
+    fn sends(&self) -> bool {
+        let mut door = self.door.lock().expect("no panic");
+        match *door {
+            Door::Open => true,
+            Door::ClosedUntil(until) if Instant::now() >= until => {
+                *door = Door::Trying;
+                true
+            }
+            Door::ClosedUntil(_) | Door::Trying => false,
+        }
+    }
+
+    fn heed(&self, told: &HeaderMap) {
+        if self.manners == Manners::Deaf {
+            return;
+        }
+        let retry_delay = Status::from_header_map(told).and_then(|status| status.get_details_retry_info()?.retry_delay);
+        let mut door = self.door.lock().expect("no panic");
+        match retry_delay {
+            Some(delay) => *door = Door::ClosedUntil(Instant::now() + delay),
+            None if matches!(*door, Door::Trying) => *door = Door::Open,
+            None => {}
+        }
+    }
+}
+
+/// Buyers who come at `per_second`, whether or not those before them were served. One who is turned away leaves; one whose order
+/// is placed pays until the payment is taken: over the connections of the payment gateway, which are not the portals'. Ends when
+/// the last has left.
+pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: Duration, manners: Manners) -> Arc<Rush> {
+    const TICK: Duration = Duration::from_millis(5);
+    let portals = join_all((0..PORTALS).map(|_| Portal::open(address, manners))).await;
+    let (seen, start) = (Arc::new(Rush::default()), Instant::now());
+    let mut buyers = tokio::task::JoinSet::new();
+    let (mut came, mut at_quarter) = (0_u64, None);
+    let mut ticks = tokio::time::interval(TICK);
+    while start.elapsed() < length {
+        ticks.tick().await;
+        while came < (start.elapsed().as_secs_f64() * per_second) as u64 {
+            let (portal, gateway) = (&portals[came as usize % portals.len()], &gateway[came as usize % gateway.len()]);
+            came += 1;
+            if !portal.sends() {
+                seen.held_back.fetch_add(1, Ordering::Relaxed);
+                continue;
+            }
+            buyers.spawn(buy_once(portal.clone(), IssuanceServiceClient::new(gateway.clone()), seen.clone()));
+        }
+        while buyers.try_join_next().is_some() {}
+        if start.elapsed() >= length / 4 {
+            at_quarter.get_or_insert((start.elapsed(), seen.issued.load(Ordering::Relaxed)));
+        }
+    }
+    if let Some((since, before)) = at_quarter {
+        let issued = seen.issued.load(Ordering::Relaxed) - before;
+        *seen.goodput.lock().expect("no panic") = issued as f64 / (start.elapsed() - since).as_secs_f64();
+    }
+    while buyers.join_next().await.is_some() {}
+    seen
+}
+
+async fn buy_once(portal: Portal, mut gateway: IssuanceServiceClient<Channel>, seen: Arc<Rush>) {
+    const PAYMENT_TRIES_MAX: usize = 20;
+    let order = Buyer::order();
+    let told = portal.place(&order).await.unwrap_or_default();
+    portal.heed(&told);
+    match told.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
+        Some(Code::Ok) => {}
+        Some(Code::ResourceExhausted) => {
+            seen.orders_shed.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
+        _ => {
+            seen.failed.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
+    }
+    for _ in 0..PAYMENT_TRIES_MAX {
+        match gateway.record_payment(Buyer::payment(&order.order_id)).await {
+            Ok(_) => {
+                seen.issued.fetch_add(1, Ordering::Relaxed);
+                return;
+            }
+            Err(status) if status.code() == Code::ResourceExhausted => {
+                seen.payments_shed.fetch_add(1, Ordering::Relaxed);
+                tokio::time::sleep(Duration::from_millis(250)).await;
+            }
+            Err(_) => {}
+        }
+    }
+    seen.failed.fetch_add(1, Ordering::Relaxed);
+}
