@@ -63,9 +63,6 @@ async fn measure() -> Result<(), Failed> {
     if wanted("batches") {
         batches(&cluster).await?;
     }
-    if wanted("overload") {
-        overload(&cluster).await?;
-    }
     memory(&cluster);
     if wanted("failover") {
         failover(&mut cluster).await;
@@ -78,6 +75,10 @@ async fn measure() -> Result<(), Failed> {
     }
     if wanted("restart") {
         restarts::with_a_million_orders(&mut cluster).await?;
+    }
+    drop(cluster);
+    if wanted("overload") {
+        overload().await?;
     }
     Ok(())
 }

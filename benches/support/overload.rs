@@ -4,6 +4,9 @@
 //! the machine is noisy, so the peak of the time between is taken to be the mean of the two. One ratio of one rush may be off by a
 //! tenth; the median of several rounds stands. The nodes have one core and the client the others: whoever comes too often must cost
 //! the nodes something, but not take their processor away.
+//!
+//! Each rush has a new cluster, and ends before its first merge of tables: three of those at once on one core take a third of whichever
+//! window they fall into, peak or rush, and the ratio told which that was.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -20,56 +23,62 @@ const ROUNDS: usize = 5;
 const GATEWAY_CONNECTIONS: usize = 8;
 /// Of the peak: nearly as many as are let in. Fewer make smaller log entries than a rush does, and find too little.
 const CALLERS: usize = 512;
-const PEAK_WINDOW: Duration = Duration::from_secs(10);
+/// A node that touches its memory for the first time is below its peak.
+const WARM_UP: Duration = Duration::from_secs(3);
+const PEAK_WINDOW: Duration = Duration::from_secs(6);
 /// Long enough for a steady state behind the moment in which the queues fill up.
-const RUSH_WINDOW: Duration = Duration::from_secs(20);
+const RUSH_WINDOW: Duration = Duration::from_secs(12);
 const TIMES_THE_PEAK: f64 = 3.0;
 /// Of the peak, in percent.
 const GOODPUT_ASKED_PERCENT: f64 = 90.0;
 
 /// # Errors
 /// A payment was turned away, or the cluster could not be measured.
-pub async fn overload(cluster: &Cluster) -> Result<(), Failed> {
+pub async fn overload() -> Result<(), Failed> {
     let last = std::thread::available_parallelism().map_or(0, |cores| cores.get() - 1);
-    let pids: Vec<u32> = cluster.nodes().map(|node| cluster.pid(node)).collect();
-    let (client, others, all) = (std::process::id(), format!("1-{last}"), format!("0-{last}"));
-    if last == 0 || !pin(client, &others) || !pids.iter().all(|pid| pin(*pid, "0")) {
+    if last == 0 || !pin(std::process::id(), &format!("0-{last}")) {
         println!("overload: left out, taskset gives nodes and client no cores of their own\n");
         return Ok(());
     }
-    let leader = cluster.leader().await;
-    let shed = rounds(cluster, leader).await?;
-    for pid in pids.iter().chain([&client]) {
-        pin(*pid, &all);
-    }
-    println!("the leader was node {leader} before and is node {} now\n", cluster.leader().await);
-    if shed > 0 { Err(Failed::PaymentsShed { count: shed }) } else { Ok(()) }
-}
-
-/// Payments that were turned away.
-async fn rounds(cluster: &Cluster, leader: u64) -> Result<u64, Failed> {
-    let address = cluster.client_address(leader);
-    let portals = load::channels(&address, PORTALS).await;
-    let gateway = load::channels(&address, GATEWAY_CONNECTIONS).await;
-    let (mut held_back, mut deaf, mut shed) = (Vec::new(), Vec::new(), 0);
-    let mut before = peak(&portals).await?;
-    for round in 1..=ROUNDS {
+    let (mut held_back, mut deaf) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
         for (manners, percents) in [(Manners::HoldsBack, &mut held_back), (Manners::Deaf, &mut deaf)] {
-            let begun = CoreTimes::now();
-            let seen = rush(&address, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
-            let busy = begun.busy_percents();
-            let after = peak(&portals).await?;
-            println!("round {round}: peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
-            percents.push(told(manners, f64::midpoint(before, after), &seen));
-            println!("  cores were busy {busy:?} % of the time, the nodes' first");
-            println!("  the leader has had at most {} MiB resident so far", cluster.resident_mib_max(leader));
-            shed += seen.payments_shed.load(Ordering::Relaxed);
-            before = after;
+            let cluster = Cluster::start().await;
+            assert!(pin(std::process::id(), &format!("1-{last}")) && cluster.nodes().all(|node| pin(cluster.pid(node), "0")));
+            percents.push(round(&cluster, manners).await?);
+            pin(std::process::id(), &format!("0-{last}"));
         }
     }
     print_median("HoldsBack", &mut held_back);
     print_median("Deaf", &mut deaf);
-    Ok(shed)
+    println!();
+    Ok(())
+}
+
+/// What was issued, in percent of the peak.
+async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
+    let leader = cluster.leader().await;
+    let address = cluster.client_address(leader);
+    let portals = load::channels(&address, PORTALS).await;
+    let gateway = load::channels(&address, GATEWAY_CONNECTIONS).await;
+    load::unary(&portals, CALLERS, WARM_UP).await?;
+    let before = peak(&portals).await?;
+    let begun = CoreTimes::now();
+    let seen = rush(&address, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
+    let busy = begun.busy_percents();
+    let after = peak(&portals).await?;
+    println!("peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
+    let percent = told(manners, f64::midpoint(before, after), &seen);
+    println!("  cores were busy {busy:?} % of the time, the nodes' first");
+    println!(
+        "  node {leader} led before, with {} MiB at most; node {} leads now",
+        cluster.resident_mib_max(leader),
+        cluster.leader().await
+    );
+    match seen.payments_shed.load(Ordering::Relaxed) {
+        0 => Ok(percent),
+        count => Err(Failed::PaymentsShed { count }),
+    }
 }
 
 /// Orders a second.
