@@ -5,8 +5,8 @@
 //! tenth; the median of several rounds stands. The nodes have one core and the client the others: whoever comes too often must cost
 //! the nodes something, but not take their processor away.
 //!
-//! Each rush has a new cluster, and ends before its first merge of tables: three of those at once on one core take a third of whichever
-//! window they fall into, peak or rush, and the ratio told which that was.
+//! Each rush has a new cluster. On one that grew, single windows, peak or rush, lost a third and more: presumably to merges of tables,
+//! three at once on one core. What a large ledger does under a rush is thus not measured here.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
