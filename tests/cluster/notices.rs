@@ -67,6 +67,14 @@ fn a_follower_takes_a_notice_and_the_leaders_death_does_not_make_it_two() {
 }
 
 #[test]
+fn a_replayed_notice_of_a_foreign_order_shows_the_name_of_its_refund() {
+    let cluster = Cluster::running();
+    let (code, told, _) = post(&cluster, 1, "10s", &invoice("inv-1", &json!("of-another-system")));
+    assert!(code == Some(0) && told["payment"].is_string(), "{told}");
+    assert_eq!(cluster.json(None, &["refund", "list"])[0]["payment"], told["payment"]);
+}
+
+#[test]
 fn without_a_majority_a_gateway_is_told_in_time_to_come_again_and_then_heard() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];

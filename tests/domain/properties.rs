@@ -2,39 +2,69 @@
 
 use crate::support::*;
 use proptest::prelude::*;
+use proptest::strategy::ValueTree;
+use proptest::test_runner::TestRunner;
 use stampede::domain::invariants::{
     order_moved_along_arrows, payment_never_changed, refund_only_settled, stamping_never_changed, violations,
 };
 use stampede::domain::{
-    Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, Place, Reply, apply, clamp_time,
+    Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place, Refusal, Reply, apply,
+    clamp_time,
 };
 
-const COMMANDS_MAX: usize = 60;
+const CASES: u32 = 400;
+const COMMANDS_MAX: usize = 80;
+const ORDERS: u8 = 4;
+/// Fewer than the orders want together.
+const CAPACITY_STAMPS: u64 = 5;
+/// The windows of payment and void last some five commands.
+const STEP_MS_MAX: u64 = 400;
 
-/// An entry's time and a command over few ids and little stock, so that they collide.
-fn entry() -> impl Strategy<Value = (u64, Command)> {
-    let series = prop_oneof![Just("A24"), Just("B24")];
-    let gateway = prop_oneof![4 => Just("midtrans"), 1 => Just("xendit")];
-    let command = prop_oneof![
-        1 => (series.clone(), 0..2_u64).prop_map(|(code, first)| open(code, first, 12)),
-        6 => (0..8_u8, series, 1..4_u32).prop_map(|(order, code, stamps)| place(order, "ani", code, stamps)),
-        6 => (gateway, 0..12_u8, 0..8_u8, 1..4_u64).prop_map(|(gateway, payment, order, stamps)|
-            pay_through(gateway, &format!("p{payment}"), order, stamps * FACE_VALUE_IDR)),
-        2 => (0..9_u8).prop_map(cancel),
-        3 => (0..9_u8).prop_map(void),
-        3 => (0..9_u8, 0..5_u8).prop_map(|(order, document)| stamp_document(order, document)),
-        3 => (0..12_u8, 1..5_u64).prop_map(|(payment, quarters)|
-            settle(&format!("p{payment}"), quarters * FACE_VALUE_IDR / 4 * 3, "t1")),
-        2 => (0..12_u8, 1..4_u64).prop_map(|(payment, stamps)| settle(&format!("p{payment}"), stamps * FACE_VALUE_IDR, "t2")),
-        1 => (1..4_u32, 1..3_u32).prop_map(|(version, halves)| set_policy(version, halves * 50, 2_000)),
-        2 => (0..4_u32).prop_map(expire),
-    ];
-    (0..4 * PAYMENT_WINDOW_MS, command)
+/// What commands agree on, so that most payments fit their order.
+fn stamps_of(order: u8) -> u32 {
+    u32::from(order % 3 + 1)
 }
 
+/// An order has three; its fourth is the next order's first.
+fn payment_of(order: u8, attempt: u8) -> String {
+    format!("p{}", order * 3 + attempt)
+}
+
+/// Over few ids and little stock, so that they collide.
+fn any_command() -> impl Strategy<Value = Command> {
+    let series = prop_oneof![7 => Just("A24"), 1 => Just("B24")];
+    let gateway = prop_oneof![4 => Just("midtrans"), 1 => Just("xendit")];
+    let attempt = prop_oneof![19 => 0..3_u8, 1 => Just(3_u8)];
+    let excess = || prop_oneof![6 => Just(0_u32), 1 => Just(1_u32)];
+    prop_oneof![
+        1 => (prop_oneof![Just("A24"), Just("B24")], 0..2_u64).prop_map(|(code, first)| open(code, first, CAPACITY_STAMPS)),
+        8 => (0..ORDERS, series, excess()).prop_map(|(order, code, more)| place(order, "ani", code, stamps_of(order) + more)),
+        6 => (gateway, 0..ORDERS, attempt, excess()).prop_map(|(gateway, order, attempt, more)|
+            pay_through(gateway, &payment_of(order, attempt), order, u64::from(stamps_of(order) + more) * FACE_VALUE_IDR)),
+        1 => (0..ORDERS).prop_map(cancel),
+        4 => (0..ORDERS).prop_map(void),
+        2 => (0..ORDERS, 0..5_u8).prop_map(|(order, document)| stamp_document(order, document)),
+        4 => (0..ORDERS, 0..3_u8, 2..5_u64, prop_oneof![Just("t1"), Just("t2")]).prop_map(|(order, attempt, quarters, name)|
+            settle(&payment_of(order, attempt), u64::from(stamps_of(order)) * FACE_VALUE_IDR * quarters / 4, name)),
+        1 => (1..4_u32, 1..3_u32).prop_map(|(version, halves)| set_policy(version, halves * 50, 2_000)),
+        4 => (0..4_u32).prop_map(expire),
+    ]
+}
+
+/// Entries with their times, which go on by steps; now and then a proposer's clock is behind.
 fn history() -> impl Strategy<Value = Vec<(u64, Command)>> {
-    prop::collection::vec(entry(), 1..COMMANDS_MAX).prop_map(|mut entries| {
-        entries.insert(0, (0, open("A24", 0, 12)));
+    let behind_ms = prop_oneof![9 => Just(0_u64), 1 => Just(STEP_MS_MAX)];
+    let steps = prop::collection::vec((0..STEP_MS_MAX, behind_ms, any_command()), 1..COMMANDS_MAX);
+    (prop::bool::weighted(0.8), steps).prop_map(|(is_void_window_short, steps)| {
+        let mut entries = vec![(0, open("A24", 0, CAPACITY_STAMPS))];
+        if is_void_window_short {
+            entries.push((0, set_policy(1, 75, 1_000)));
+        }
+        let mut now_ms = 0_u64;
+        for (step_ms, behind_ms, command) in steps {
+            now_ms += step_ms;
+            entries.push((now_ms.saturating_sub(behind_ms), command));
+        }
         entries
     })
 }
@@ -71,8 +101,44 @@ fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<Reply>) {
     (ledger, replies)
 }
 
+#[test]
+fn histories_reach_each_end_of_the_races_often() {
+    const HISTORIES_MIN: usize = 15;
+    let mut runner = TestRunner::deterministic();
+    let runs: Vec<Vec<Reply>> =
+        (0..CASES).map(|_| play_one_by_one(&history().new_tree(&mut runner).expect("no filter").current()).1).collect();
+    macro_rules! assert_often {
+        ($($outcome:pat),+ $(,)?) => {$(
+            let reached = runs.iter().filter(|run| run.iter().any(|reply| matches!(reply.outcome, $outcome))).count();
+            assert!(reached >= HISTORIES_MIN, "{} in {reached} of {CASES} histories", stringify!($outcome));
+        )+};
+    }
+    assert_often!(
+        Outcome::PaymentRecorded(PaymentOutcome::Applied(_)),
+        Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown),
+        Outcome::PaymentRecorded(PaymentOutcome::OrderCancelled),
+        Outcome::PaymentRecorded(PaymentOutcome::OrderVoided),
+        Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid),
+        Outcome::PaymentRecorded(PaymentOutcome::WrongAmount),
+        Outcome::PaymentRecorded(PaymentOutcome::NoStock),
+        Outcome::OrderCancelled,
+        Outcome::OrderVoided { .. },
+        Outcome::DocumentStamped { .. },
+        Outcome::RefundSettled,
+        Outcome::OrdersExpired { count: 1.. },
+        Outcome::Refused(Refusal::StockExhausted),
+        Outcome::Refused(Refusal::OrderNotIssued),
+        Outcome::Refused(Refusal::OrderIssued),
+        Outcome::Refused(Refusal::OrderExpired),
+        Outcome::Refused(Refusal::OrderVoided),
+        Outcome::Refused(Refusal::OrderStamped),
+        Outcome::Refused(Refusal::VoidWindowClosed),
+        Outcome::Refused(Refusal::RefundAmountWrong),
+    );
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: CASES, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn invariants_hold_after_every_command(entries in history()) {
@@ -109,7 +175,7 @@ proptest! {
                 (Command::RecordPayment { amount, .. }, Outcome::PaymentRecorded(outcome)) => {
                     received += amount.as_idr();
                     match outcome {
-                        stampede::domain::PaymentOutcome::Applied(serials) =>
+                        PaymentOutcome::Applied(serials) =>
                             issued += u64::from(serials.quantity.get()) * FACE_VALUE_IDR,
                         _ => due += amount.as_idr(),
                     }
@@ -140,7 +206,7 @@ proptest! {
         for (entry, reply) in entries.iter().zip(&replies) {
             let (Command::RecordPayment { payment, order, .. }, Outcome::PaymentRecorded(outcome)) = (&entry.1, &reply.outcome)
                 else { continue };
-            let is_applied = matches!(outcome, stampede::domain::PaymentOutcome::Applied(_));
+            let is_applied = matches!(outcome, PaymentOutcome::Applied(_));
             let is_issued = ledger.peek_order(*order).is_some_and(|order| order.is_issued());
             let is_owed_back = ledger.peek_refund(payment).is_some();
             prop_assert_eq!(is_owed_back, !(is_applied && is_issued), "payment {} of order {}", payment, order);
@@ -186,7 +252,7 @@ proptest! {
         }
         prop_assert_eq!(overlay.totals(), whole.totals());
         prop_assert_eq!(overlay.first_series(), whole.first_series());
-        for until in (0..6 * PAYMENT_WINDOW_MS).step_by(250).map(LedgerTime) {
+        for until in (0..ledger_time(&whole) + 2 * PAYMENT_WINDOW_MS).step_by(250).map(LedgerTime) {
             prop_assert_eq!(overlay.expiring(until, limit), whole.expiring(until, limit));
         }
         for code in ["A24", "B24", "ZZZ"].map(series_code) {
@@ -209,7 +275,7 @@ proptest! {
         for version in 0..5 {
             prop_assert_eq!(overlay.policy(version), whole.policy(version));
         }
-        for after in (0..120).map(|log_index| Place { log_index, offset: 0 }).map(Some).chain([None]) {
+        for after in (0..200).map(|log_index| Place { log_index, offset: 0 }).map(Some).chain([None]) {
             prop_assert_eq!(overlay.refunds_due(after, limit), whole.refunds_due(after, limit));
         }
         let edits = overlay.take_edits();

@@ -143,6 +143,32 @@ async fn a_signed_notice_that_says_more_than_midtrans_does_pays_nothing() {
 }
 
 #[tokio::test]
+async fn a_charge_that_was_taken_back_in_part_is_not_dropped() {
+    let (mut node, asked) = start(Says::Nothing).await;
+    for word in ["partial_refund", "partial_chargeback"] {
+        *asked.says.lock().unwrap() = status(word, "200");
+        assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (422, "unknown".to_owned()), "{word}");
+    }
+    assert!(!is_recorded(&mut node).await);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn a_recorded_payment_is_replayed_though_midtrans_does_not_confirm_it_again() {
+    let (node, asked) = start(status("settlement", "200")).await;
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    let Says::Status(mut other_amount) = status("settlement", "200") else { unreachable!() };
+    other_amount["gross_amount"] = json!("10000.00");
+    for says in
+        [Says::Status(code("404")), status("pending", "201"), Says::Status(other_amount), status("partial_refund", "200")]
+    {
+        *asked.says.lock().unwrap() = says;
+        assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()));
+    }
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn while_midtrans_cannot_be_asked_it_is_told_in_time_to_send_the_notice_again() {
     let (mut node, asked) = start(Says::Nothing).await;
     let cases = [

@@ -1,6 +1,7 @@
 //! `order list`, `payment list`: everything that fits a filter, as of one moment.
 
 use std::cell::RefCell;
+use std::ops::Range;
 use std::time::SystemTime;
 
 use clap::{Args, ValueEnum};
@@ -79,10 +80,14 @@ enum PaymentStateArg {
     Refunded,
 }
 
+/// Those of 13 digits, the years 2001 to 2286. Other numbers are Unix seconds, or dates: 20240902, 202409020700, 20240902070000.
+const PLAUSIBLE_UNIX_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
+
 /// Unix milliseconds, from 1 on: 0 is no bound on the wire.
 fn parse_time(text: &str) -> Result<i64, String> {
-    let ms = match text.parse() {
-        Ok(ms) => ms,
+    let ms = match text.parse::<i64>() {
+        Ok(ms) if PLAUSIBLE_UNIX_MS.contains(&ms) => ms,
+        Ok(_) => return Err("must be a date such as 2024-09-02, or Unix milliseconds of 13 digits".to_owned()),
         Err(_) => {
             let midnight = format!("{text}T00:00:00Z");
             let time = humantime::parse_rfc3339_weak(text).or_else(|error| {
@@ -209,6 +214,13 @@ mod tests {
         // The wire takes 0 for no bound: what was to be before 1970 would be everything.
         for bad in ["yesterday", "2024-13-01", "0", "-1", "1970-01-01"] {
             assert!(parse_time(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_date_without_dashes_or_a_count_of_seconds_is_not_taken_for_milliseconds() {
+        for bad in ["2024", "20240902", "202409020700", "20240902070000", "1725260400"] {
+            assert!(parse_time(bad).is_err_and(|why| why.contains("2024-09-02")), "{bad}");
         }
     }
 }

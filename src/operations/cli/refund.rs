@@ -17,6 +17,9 @@ use crate::proto::v1::Refund;
 #[derive(Debug, Subcommand)]
 pub(super) enum RefundCommand {
     /// Which payments have no stamps, and why: what is owed back and not paid out yet, oldest first, and the sum of it
+    ///
+    /// Before paying back for "no such order", find the payment and its amount in the gateway's books: a signed notice can be
+    /// altered into one of such an order, for which no money came.
     List {
         /// At most so many; all if not given
         #[arg(long, value_name = "COUNT")]

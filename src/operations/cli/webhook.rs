@@ -28,7 +28,7 @@ use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_PAUSE, W
 pub(super) enum WebhookCommand {
     /// Send the notices of a file, one after another, as the gateways would; one that was taken before changes nothing
     ///
-    /// Exit code 12 if one was not taken.
+    /// Each line is shown with the name that the ledger has for its payment. Exit code 12 if one was not taken.
     Replay {
         /// One JSON object a line, such as {"gateway":"midtrans","headers":{},"body":"<the body as it came>"}
         file: PathBuf,
@@ -89,7 +89,7 @@ pub(super) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     // Also what was sent before something went wrong.
     let (sent, not_taken) = (records.len(), records.iter().filter(|(is_taken, _)| !is_taken).count());
     let records = records.into_iter().map(|(_, record)| record).collect();
-    output::print_records(global.output, &["line", "gateway", "status", "outcome", "message"], records);
+    output::print_records(global.output, &["line", "gateway", "status", "outcome", "payment", "message"], records);
     eprintln!("{sent} notices sent, {not_taken} not taken");
     ended?;
     if not_taken > 0 {
@@ -128,6 +128,7 @@ async fn replay(
             ("gateway", json!(notice.gateway)),
             ("status", json!(status.as_u16())),
             ("outcome", answer.get("outcome").cloned().unwrap_or_default()),
+            ("payment", answer.pointer("/about/payment").cloned().unwrap_or_default()),
             ("message", answer.get("message").cloned().unwrap_or_default()),
         ];
         records.push((status.is_success(), record));

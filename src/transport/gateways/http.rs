@@ -166,19 +166,17 @@ impl<N: LedgerNode> Port<N> {
     /// Asks the gateway whether it is still paid, if there is a way to. What the ledger has needs no answer: it is told again.
     async fn confirm(&self, about: &About, charge: Option<&Charge>, deadline: Instant) -> Result<(), Answer> {
         let (Some(status), Some(charge)) = (&self.midtrans_status, charge) else { return Ok(()) };
-        match status.ask(charge, &self.secrets.midtrans, deadline).await {
-            Ok(Now::Paid) => Ok(()),
-            Ok(Now::TakenBack(words)) => Err(reversed(&format!("told as paid, now {words}"))),
-            Ok(Now::NotPaid(words)) => {
-                Err(Answer::new(Outcome::Unknown, Some(format!("told as paid, GET Status says {words}"))))
-            }
-            Ok(Now::NotThere) => {
-                Err(Answer::new(Outcome::Unknown, Some("told as paid, GET Status knows no such charge".to_owned())))
-            }
-            Err(why) => match self.is_recorded(about, deadline).await {
-                Ok(true) => Ok(()),
-                _ => Err(Answer::new(Outcome::Unavailable, Some(why))),
-            },
+        let (outcome, why) = match status.ask(charge, &self.secrets.midtrans, deadline).await {
+            Ok(Now::Paid) => return Ok(()),
+            Ok(Now::TakenBack(words)) => return Err(reversed(&format!("told as paid, now {words}"))),
+            Ok(Now::NotPaid(words)) => (Outcome::Unknown, format!("told as paid, GET Status says {words}")),
+            Ok(Now::NotThere) => (Outcome::Unknown, "told as paid, GET Status knows no such charge".to_owned()),
+            Err(why) => (Outcome::Unavailable, why),
+        };
+        match self.is_recorded(about, deadline).await {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(Answer::new(outcome, Some(why))),
+            Err(_) => Err(Answer::new(Outcome::Unavailable, Some(why))),
         }
     }
 

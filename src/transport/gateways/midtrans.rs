@@ -120,8 +120,9 @@ impl fmt::Debug for Charge {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Now {
     Paid,
+    /// All of it.
     TakenBack(String),
-    /// By what Midtrans calls it.
+    /// Or not with this amount; by what Midtrans calls it.
     NotPaid(String),
     /// The merchant whose key was given has no such charge.
     NotThere,
@@ -158,6 +159,10 @@ pub(super) fn now(charge: &Charge, body: &[u8]) -> Result<Option<Now>, String> {
             Now::NotPaid(format!("paid with gross_amount {}", current.gross_amount))
         }
         Meaning::Paid => Now::Paid,
+        // The merchant has kept the rest, which somebody has to record.
+        Meaning::Other(Told::Reversed(words)) if current.status.transaction_status.starts_with("partial_") => {
+            Now::NotPaid(words)
+        }
         Meaning::Other(Told::Reversed(words) | Told::Ended(words)) => Now::TakenBack(words),
         Meaning::Other(Told::Unknown(words)) => Now::NotPaid(words),
         Meaning::Other(_) => Now::NotPaid(current.status.transaction_status),
