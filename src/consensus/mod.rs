@@ -47,6 +47,7 @@ mod proposer_tests;
 mod queue;
 mod raft_target;
 mod reads;
+mod reversion;
 mod state_machine;
 mod status;
 mod target;

@@ -32,6 +32,7 @@ use super::drain::Draining;
 use super::first_failure::FirstFailure;
 use super::low_disks::LowDisks;
 use super::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
+use super::reversion::MatchIndexes;
 use super::types::{Member, Snapshot, TypeConfig, Vote};
 use super::unanswered::Unanswered;
 use super::wire;
@@ -119,11 +120,18 @@ pub(super) struct Heard<RT: AsyncRuntime> {
     pub(super) low_disks: Arc<LowDisks>,
     pub(super) draining: Arc<Draining>,
     pub(super) unanswered: Unanswered<RT>,
+    match_indexes: MatchIndexes,
 }
 
 impl<RT: AsyncRuntime> Heard<RT> {
     pub(super) fn new(time: Arc<AgreedTime<RT>>) -> Self {
-        Self { time, low_disks: Arc::default(), draining: Arc::default(), unanswered: Unanswered::default() }
+        Self {
+            time,
+            low_disks: Arc::default(),
+            draining: Arc::default(),
+            unanswered: Unanswered::default(),
+            match_indexes: MatchIndexes::default(),
+        }
     }
 
     fn note(&self, peer: u64, clock_ms: u64, disk_low: bool) {
@@ -177,10 +185,15 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
         let (target, heard) = (self.target, self.heard.clone());
+        let is_heartbeat = self.append_answer_within.is_none();
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {
             let term = request.vote.leader_id.term;
             let refuses_new_orders = heard.low_disks.refused_in() == Some(term);
-            wire::append_to_wire(&request, refuses_new_orders, heard.unanswered.sent(target, term))
+            if is_heartbeat {
+                heard.match_indexes.heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
+            }
+            let (unanswered, match_index) = (heard.unanswered.sent(target, term), heard.match_indexes.of(target, term));
+            wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
         };
         let mut requests = input.map(to_wire).boxed();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());

@@ -1,7 +1,7 @@
 //! The calls of other nodes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,6 +18,7 @@ use super::codec::{self, WireError};
 use super::node::Node;
 use super::peer_link::{PeerLink, Peers};
 use super::reads::RoundError;
+use super::reversion::reverted;
 use super::types::{Snapshot, TypeConfig};
 use super::wire;
 use crate::limits;
@@ -55,7 +56,11 @@ where
         let told = self.inner.low_disks.clone();
         let unanswered_ms = Arc::new(AtomicU64::new(0));
         let last_told_ms = unanswered_ms.clone();
+        // Of the first request: that of a later one may be newer than the answer that it would be held against.
+        let match_index = Arc::new(OnceLock::new());
+        let first_told = match_index.clone();
         let requests = requests.scan((), move |(), request| {
+            first_told.get_or_init(|| request.match_index);
             unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
             let refuses_new_orders = request.refuses_new_orders;
             let request = wire::append_from_wire::<RT>(request);
@@ -68,8 +73,16 @@ where
         });
         let (heard, time) = (self.inner.leader_heard.clone(), self.inner.time.clone());
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
+        let (raft, failure) = (self.inner.raft.clone(), self.inner.log.failure().clone());
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
+                if let Err(StreamAppendError::Conflict(lacked)) = &result
+                    && let Some(error) = reverted(lacked.index, match_index.get().copied().flatten())
+                {
+                    let (why, raft) = (failure.keep(error), raft.clone());
+                    drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
+                    return Err(PeerError::Stopped(why.to_string()));
+                }
                 // Not when it comes: to one whose disk stands still, and who therefore cannot follow, it comes too.
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
                     heard.now(Duration::from_millis(last_told_ms.load(Ordering::Relaxed)));

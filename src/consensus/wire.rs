@@ -113,6 +113,7 @@ pub(super) fn append_to_wire<RT: AsyncRuntime>(
     request: &AppendEntriesRequest<TypeConfig<RT>>,
     refuses_new_orders: bool,
     unanswered: Duration,
+    match_index: Option<u64>,
 ) -> raft::AppendRequest {
     raft::AppendRequest {
         vote: Some(vote_to_wire(&request.vote)),
@@ -121,6 +122,7 @@ pub(super) fn append_to_wire<RT: AsyncRuntime>(
         leader_commit: request.leader_commit.as_ref().map(position),
         refuses_new_orders,
         unanswered_ms: u64::try_from(unanswered.as_millis()).unwrap_or(u64::MAX),
+        match_index,
     }
 }
 

@@ -1,5 +1,6 @@
 //! An orderly stop of a node is not noticed by those who buy.
 
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
@@ -48,6 +49,25 @@ fn nodes_that_are_all_told_to_stop_do_not_wait_for_each_other() {
     for node in cluster.nodes() {
         assert_eq!(cluster.wait(node).code(), Some(0), "node {node}");
     }
+}
+
+#[test]
+fn nodes_whose_log_volume_is_full_sell_and_stop_as_ever() {
+    let mut cluster = Cluster::running();
+    for node in cluster.nodes() {
+        cluster.kill(node);
+        let mut without_room = Command::new("sh");
+        without_room.args(["-c", "exec \"$0\" \"$@\" 2>/dev/full"]);
+        cluster.start_within(node, without_room);
+    }
+    until("an order is placed", || cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
+    let leader = cluster.until_leader();
+    cluster.send_sigterm(leader);
+    assert_eq!(cluster.wait(leader).code(), Some(0));
+
+    let full = std::fs::File::create("/dev/full").unwrap();
+    let refused = cluster.command(leader).args(["--set", "no.such=key"]).stderr(full).status().unwrap();
+    assert_eq!(refused.code(), Some(9), "what it cannot say, its code does");
 }
 
 /// Who buys while nodes come and go.

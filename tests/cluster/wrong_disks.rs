@@ -85,6 +85,35 @@ fn a_copied_disk_is_refused_whether_it_claims_the_address_or_another() {
 }
 
 #[test]
+fn a_follower_on_an_older_copy_of_its_disk_ends_and_its_leader_goes_on() {
+    // Only the leader to whom it has acknowledged more can know: no hitch of the machine is to bring another.
+    let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
+    let (node, backup) = (a_follower(&cluster), cluster.data_dir(9));
+    let sells = |cluster: &Cluster| cluster.stampede(&["order", "place", "--series", "CPN"]).status.success();
+    until("all hold the same", || cluster.same_digest());
+    cluster.kill(node);
+    copy(&cluster.data_dir(node), &backup);
+    cluster.start(node);
+    cluster.until_started(node);
+
+    // Without the other follower, what is sold was acknowledged by this one.
+    let leader = cluster.until_leader();
+    let other = cluster.nodes().into_iter().find(|other| ![node, leader].contains(other)).unwrap();
+    cluster.kill(other);
+    until("an order is placed", || sells(&cluster));
+    cluster.start(other);
+    cluster.until_started(other);
+
+    cluster.kill(node);
+    fs::remove_dir_all(cluster.data_dir(node)).unwrap();
+    fs::rename(backup, cluster.data_dir(node)).unwrap();
+    cluster.start(node);
+    assert_eq!(cluster.wait(node).code(), Some(22), "{}", cluster.log(node));
+    assert!(cluster.log(node).contains("is an older copy"), "{}", cluster.log(node));
+    until("an order is placed", || sells(&cluster));
+}
+
+#[test]
 fn a_disk_of_a_foreign_cluster_is_refused_by_the_members_and_by_the_token() {
     let (mut ours, mut theirs) = (Cluster::running(), Cluster::running());
     let node = a_follower(&ours);

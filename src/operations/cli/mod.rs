@@ -29,6 +29,7 @@ mod version;
 mod void;
 mod webhook;
 
+use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -185,7 +186,8 @@ pub fn run() -> ExitCode {
     match dispatch(cli).and_then(|()| output::all_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            eprintln!("{failure}");
+            // With a full log volume the code is all that a supervisor gets.
+            let _untold = writeln!(std::io::stderr(), "{failure}");
             ExitCode::from(failure.code.number())
         }
     }

@@ -7,7 +7,7 @@ use crate::storage::StorageError;
 
 const DISK: &str = "look at the disk and the kernel's log; the node may be started again when the disk is well";
 const DAMAGED: &str = "do not start it again on this data: replace the node by a new member with a new id";
-const NOT_ITS_OWN: &str = "give it its own data directory, or the node id and version that the directory belongs to";
+const NOT_ITS_OWN: &str = "give it its own data directory, or the node id and version that the directory belongs to; if its own is gone, replace the node";
 const UNEXPECTED: &str = "its log says more; start it again, and report this";
 
 #[must_use]
