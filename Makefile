@@ -55,7 +55,7 @@ drill: build ## Rush three real nodes, kill their leaders, judge what is left (S
 soak: build ## Half an hour of an ordinary day with a fault every thirty seconds (DRILL_ARGS="--seed 7")
 	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml $(DRILL_ARGS)
 
-drills: build ## Run every scenario with three seeds, within ninety minutes on two cores; make ends with 2 unless all held
+drills: build ## Run every scenario but the soak with three seeds, within ninety minutes on two cores; make ends with 2 unless all held
 	$(BIN)/stampede-chaos suite
 
 test: setup prometheus ## Run every test
@@ -94,6 +94,8 @@ simulated-bugs: setup ## Show that simulation finds every planted bug that it ca
 	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --locked --quiet $(FEATURES),planted-bugs --test simulation \
 	    the_planted_bug_is_found_by_name || exit; \
 	done
+	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test --locked $(FEATURES),planted-bugs --test simulation \
+	  a_leader_whose_disk_stalls_steps_down || true; } | grep 'steps_down \.\.\. FAILED' && echo "as it must with planted bug 16"
 
 .PHONY: planted
 planted: setup

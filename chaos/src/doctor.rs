@@ -92,6 +92,11 @@ impl BackEnd {
     }
 }
 
+/// The name and the meaning of each back end that a scenario uses.
+pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
+    BackEnd::ALL.into_iter().filter(|one| one.is_used_by(scenario)).map(|one| (one.name(), one.meaning())).collect()
+}
+
 fn probe_signals() -> anyhow::Result<()> {
     Ok(nix::sys::signal::kill(nix::unistd::Pid::this(), None)?)
 }

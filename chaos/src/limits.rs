@@ -141,6 +141,8 @@ pub const CRASH_LOOP_LIFE_MAX: Duration = Duration::from_millis(100);
 pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
 /// Until a leader that is drained has handed over: many tries.
 pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
+/// Of a backup that a node is started on: many entries are acknowledged in that time.
+pub const BACKUP_AGE: Duration = Duration::from_millis(500);
 /// What a link may be slowed by: beyond the longest time-out of an election nothing is left of a cluster.
 pub const LINK_DELAY_MAX: Duration = Duration::from_secs(1);
 /// By how much a clock may be wrong.

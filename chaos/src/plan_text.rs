@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
+use crate::doctor;
 use crate::faults;
 use crate::faults::plan::PlannedFault;
-use crate::scenario::{Hurt, Scenario};
+use crate::scenario::{BackEnd, Hurt, Scenario};
 
 #[must_use]
 pub fn plan(scenario: &Scenario, seed: u64) -> String {
@@ -22,6 +23,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     if scenario.needs_network() {
         writeln!(text, "network    {}: between the nodes alone, clients call past it", scenario.network.back_end.name())?;
     }
+    for (name, meaning) in doctor::back_ends_of(scenario) {
+        writeln!(text, "back end   {name}: {meaning}")?;
+    }
     writeln!(text, "traffic    {} buyers, {} in the mean, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
     writeln!(text, "phases     warm-up {}, faults {}, settle {}", phases.warm_up, phases.faults, phases.settle)?;
     writeln!(text, "faults     (the target is whoever has the role when the fault fires)")?;
@@ -29,8 +33,8 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     if plan.faults.is_empty() && plan.when.is_empty() {
         writeln!(text, "  none")?;
     }
-    for fault in &plan.faults {
-        write_fault(text, scenario, fault, "at")?;
+    for together in plan.faults.chunk_by(|_, next| next.beside.is_some()) {
+        write_faults(text, scenario, together, "at")?;
     }
     for when in &plan.when {
         let (times, within_s, apart_ms) = (when.rounds.len(), when.within_ms / 1_000, when.apart_ms);
@@ -40,18 +44,15 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
             when.state, when.required
         )?;
         // Each time the same, under other numbers.
-        for fault in when.rounds.iter().take(1).flatten() {
-            write_fault(text, scenario, fault, "+")?;
+        if let Some(round) = when.rounds.first() {
+            write_faults(text, scenario, round, "+")?;
         }
     }
     let faults_required = scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
     let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
     writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
-    writeln!(
-        text,
-        "undo       every node that is down is started, a stopped one resumed, every cut healed; at the end all are stopped, their data removed"
-    )?;
+    write_undo(text, scenario)?;
     if scenario.faults.kinds().any(|kind| kind.hurt() == Hurt::LosesDisks) {
         writeln!(text, "           (not a disk that was lost: its node is another member from then on)")?;
     }
@@ -69,21 +70,76 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     writeln!(text)
 }
 
-/// `at`: what its moment counts from.
-fn write_fault(text: &mut String, scenario: &Scenario, fault: &PlannedFault, at: &str) -> std::fmt::Result {
-    let (kind, nodes) = (fault.kind.name(), scenario.cluster.nodes);
-    let left = fault.kind.nodes_left(nodes);
-    let is_refused = scenario.guards.nodes_left_min(nodes).is_some_and(|least| left < least);
-    let refused = if is_refused { "  (guards.quorum_margin ends the run here)" } else { "" };
-    let beside = fault.beside.map(|other| format!("  (while fault {other} lasts)")).unwrap_or_default();
-    let (number, at_ms, lasts_ms) = (fault.number, fault.at_ms, fault.lasts_ms);
-    let planned = format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
-    writeln!(text, "  {planned}  there meanwhile: {left} of {nodes}{beside}{refused}")
+/// Faults that are aimed at once are counted together, as `guards.quorum_margin` does. `at`: what their moments count from.
+fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault], at: &str) -> std::fmt::Result {
+    let nodes = scenario.cluster.nodes;
+    let (fewest, most) = faults::nodes_left(together, nodes);
+    let left = if fewest == most { most.to_string() } else { format!("{fewest} to {most}") };
+    let refused = match scenario.guards.nodes_left_min(nodes).map(usize::from) {
+        Some(needed) if most < needed => "  (guards.quorum_margin ends the run here)",
+        Some(needed) if fewest < needed => "  (guards.quorum_margin may end the run here, by who leads)",
+        _ => "",
+    };
+    for fault in together {
+        let beside = fault.beside.map(|other| format!("  (while fault {other} lasts)")).unwrap_or_default();
+        let (number, kind, at_ms, lasts_ms) = (fault.number, fault.kind.name(), fault.at_ms, fault.lasts_ms);
+        let planned = format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
+        writeln!(text, "  {planned}  there meanwhile: {left} of {nodes}{beside}{refused}")?;
+    }
+    Ok(())
+}
+
+fn write_undo(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+    let has = |hurt: Hurt| scenario.faults.kinds().any(|kind| kind.hurt() == hurt);
+    let steps = [
+        (has(Hurt::Pauses), "paused nodes are resumed"),
+        (scenario.faults.need_network(), "links are healed"),
+        (has(Hurt::WrongsClocks), "clocks are set right"),
+        (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
+        (has(Hurt::StallsDisks) || has(Hurt::SlowsDisks), "frozen disks are thawed"),
+        (true, "at the end all nodes are stopped, their data removed"),
+        (scenario.faults.need_disks(), "their disks are unmounted"),
+        (scenario.network.back_end != BackEnd::Proxies, "their network namespaces go with them"),
+        (scenario.needs_groups(), "their control groups are removed"),
+    ];
+    writeln!(text, "undo       every node that is down is started")?;
+    steps.iter().filter(|(is_needed, _)| *is_needed).try_for_each(|(_, step)| writeln!(text, "           {step}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scenario::FaultKind;
+
+    #[test]
+    fn faults_that_overlap_are_counted_together_and_a_node_that_both_hit_once() {
+        let (mut scenario, _) = Scenario::load("paid-and-paused").unwrap();
+        scenario.guards.quorum_margin = Some(0);
+        for (kind, told) in [
+            (FaultKind::MuteLeader, "meanwhile: 2 of 3\n"),
+            (FaultKind::KillFollower, "meanwhile: 1 of 3  (guards.quorum_margin ends"),
+            (FaultKind::KillMinority, "meanwhile: 1 to 2 of 3  (guards.quorum_margin may end"),
+        ] {
+            scenario.faults.when[0].faults[1].kind = kind;
+            let text = plan(&scenario, 7);
+            assert_eq!(text.matches(told).count(), 2, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_plan_names_the_back_ends_of_its_scenario_and_what_is_taken_back_of_each() {
+        let of = |name: &str| plan(&Scenario::load(name).unwrap().0, 7);
+        for (name, told) in [
+            ("stall-disk-leader", "back end   disks"),
+            ("stall-disk-leader", "thawed"),
+            ("power-cut", "unmounted"),
+            ("limit-cpu", "control groups are removed"),
+            ("lossy-links", "namespaces go"),
+            ("clock-jump", "back end   controls"),
+        ] {
+            assert!(of(name).contains(told) && !of("clean").contains(told), "{name}: {told}");
+        }
+    }
 
     #[test]
     fn a_plan_names_every_fault_with_its_moment() {

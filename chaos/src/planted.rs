@@ -50,7 +50,12 @@ pub const PLANTED_BUGS: [PlantedBug; 16] = [
         breaks: &["V1", "V7", "V8", "V11", "V13", "V17"],
     },
     PlantedBug { number: 4, what: "decides refunds beside the log", scenario: "isolate-leader", breaks: &["V5", "V11", "V17"] },
-    PlantedBug { number: 5, what: "does not sync the log", scenario: "power-cut", breaks: &["V1", "V8", "V11", "V13", "V16"] },
+    PlantedBug {
+        number: 5,
+        what: "does not sync the log",
+        scenario: "power-cut",
+        breaks: &["V1", "V8", "V11", "V13", "V16", "V19"],
+    },
     PlantedBug { number: 6, what: "does not sync the vote", scenario: "restart-all", breaks: &["V2", "V16"] },
     PlantedBug { number: 7, what: "reads as a deposed leader", scenario: "isolate-leader", breaks: &["V10", "V11"] },
     PlantedBug {

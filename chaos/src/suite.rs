@@ -94,9 +94,12 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for Done { what, exit } in &not_held {
         println!("  {what}: {}", exit.meaning());
     }
-    // A broken invariant outranks whatever else there was.
-    let worst = not_held.iter().map(|one| one.exit).min_by_key(|exit| *exit as u8);
-    Ok(worst.unwrap_or(Exit::Held))
+    Ok(worst(not_held.iter().map(|one| one.exit)))
+}
+
+/// Of runs that did not hold. A broken invariant outranks all else, and what is left behind the rest.
+fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
+    exits.min_by_key(|exit| (*exit != Exit::Violated, *exit != Exit::Residue, *exit as u8)).unwrap_or(Exit::Held)
 }
 
 /// So many at once, begun in their order; none is begun after one that was interrupted.
@@ -167,6 +170,12 @@ mod tests {
         let binaries = Binaries::sound("stampede".into(), "stampede-chaos".into());
         let sitting = |first_seed| Options { binaries: binaries.clone(), seeds: 25, first_seed, scenarios: vec![], jobs: 1 };
         assert!((1..=50).eq([1, 26].into_iter().flat_map(|first_seed| sitting(first_seed).seeds())));
+    }
+
+    #[test]
+    fn what_a_run_left_behind_is_hidden_by_a_broken_invariant_alone() {
+        assert_eq!(worst([Exit::Inconclusive, Exit::Residue, Exit::ToolFailed].into_iter()), Exit::Residue);
+        assert_eq!(worst([Exit::Residue, Exit::Violated].into_iter()), Exit::Violated);
     }
 
     fn done(number: usize, exit: Exit) -> Done {

@@ -7,6 +7,7 @@
 
 mod held;
 mod killed;
+mod relays;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -16,6 +17,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use killed::Killed;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use relays::Relays;
 use stampede_chaos::history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
 use stampede_chaos::undo::{Undo, left};
 
@@ -90,6 +92,8 @@ case $1 in
     kill) kill -KILL "$(cat node-$2.pid)" ;;
     pause) kill -STOP "$(cat node-$2.pid)" ;;
     resume) kill -CONT "$(cat node-$2.pid)" ;;
+    cut) touch cut-$2-$3 && echo $2-$3 >> cut.log ;;
+    heal) rm -f cut-$2-$3 ;;
 esac
 "#;
 
@@ -102,6 +106,7 @@ fn one_at_a_time() -> MutexGuard<'static, ()> {
 /// Three nodes that nobody but the test starts; killed at its end.
 struct Found {
     root: PathBuf,
+    _relays: Relays,
     _folder: tempfile::TempDir,
 }
 
@@ -119,18 +124,24 @@ impl Found {
         let ports = free_ports();
         let [client, peer, admin, metrics, webhook] = [0, 1, 2, 3, 4];
         let at = |node: usize, what: usize| format!("127.0.0.1:{}", ports[(node - 1) * 5 + what]);
-        let member = |node: usize| {
+        let relays = Relays::new(&root);
+        let member = |caller: usize, node: usize| {
             let [client, peer, admin] = [client, peer, admin].map(|what| at(node, what));
-            format!("{{ id = {node}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\" }}")
+            let dial = (caller != node).then(|| relays.dial(caller, node, peer.parse().unwrap()));
+            let dial = dial.map(|address| format!(", dial = \"{address}\"")).unwrap_or_default();
+            format!("{{ id = {node}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\"{dial} }}")
         };
-        let members = [1, 2, 3].map(member).join(", ");
         let mut cluster = "serial_key_file = \"serial.key\"\nmidtrans_keys_file = \"midtrans.keys\"\n\
              xendit_tokens_file = \"xendit.tokens\"\n\n[commands]\n"
             .to_owned();
         for name in ["kill", "start", "pause", "resume"] {
             cluster += &format!("{name} = [\"sh\", \"{{control}}\", \"{name}\", \"{{id}}\"]\n");
         }
+        for name in ["cut", "heal"] {
+            cluster += &format!("{name} = [\"sh\", \"{{to.control}}\", \"{name}\", \"{{from}}\", \"{{to}}\"]\n");
+        }
         for node in 1..=3 {
+            let members = [1, 2, 3].map(|other| member(node, other)).join(", ");
             let [client, peer, admin, metrics, webhook] = [client, peer, admin, metrics, webhook].map(|what| at(node, what));
             write(
                 &format!("node-{node}.toml"),
@@ -149,7 +160,7 @@ impl Found {
             );
         }
         write("cluster.toml", &cluster);
-        let found = Self { root, _folder: folder };
+        let found = Self { root, _relays: relays, _folder: folder };
         for node in 1..=3 {
             found.control("start", node);
         }
@@ -177,8 +188,12 @@ impl Found {
     }
 
     fn run(&self, [faults, pause]: [&str; 2], name: &str) -> Command {
+        self.run_scenario(&SHORT.replace("FAULTS", faults).replace("PAUSE", pause), name)
+    }
+
+    fn run_scenario(&self, text: &str, name: &str) -> Command {
         let scenario = self.root.join("found.toml");
-        std::fs::write(&scenario, SHORT.replace("FAULTS", faults).replace("PAUSE", pause)).unwrap();
+        std::fs::write(&scenario, text).unwrap();
         let mut command = Command::new(TOOL);
         command.args(["run", "--seed", "1"]).arg(&scenario).arg("--cluster").arg(self.root.join("cluster.toml"));
         command.arg("--out").arg(self.root.join(name));
@@ -254,6 +269,21 @@ fn a_cluster_that_runs_already_is_drilled_by_commands_and_runs_on() {
     assert_eq!(again.status.code(), Some(3), "{}", text(&again));
     assert!(text(&again).contains("series EM1 of the scenario is there already: the judge needs the whole history"));
     assert!(found.runs());
+}
+
+#[test]
+fn a_leader_is_cut_off_by_commands_and_each_of_its_links_is_healed() {
+    let _alone = one_at_a_time();
+    let found = Found::start();
+    // The cut is required: the run holds only if the nodes felt it.
+    let scenario = SHORT.replace("FAULTS", "7s").replace("PAUSE", "3s").replace("pause-leader", "isolate-leader");
+    let output = found.run_scenario(&scenario, "run").output().unwrap();
+    let run = found.root.join("run");
+    assert_eq!(held::broken(&run), Vec::<String>::new(), "{}", text(&output));
+    let links = std::fs::read_to_string(found.root.join("cut.log")).unwrap();
+    assert_eq!(links.lines().count(), 4, "to and from both followers: {links}");
+    assert!(links.lines().all(|link| !found.root.join(format!("cut-{link}")).exists()), "{links}");
+    assert!(found.runs() && left(&run).unwrap().is_empty());
 }
 
 /// With both hands dead, and with the tool's alone.

@@ -1,6 +1,7 @@
 //! Whatever becomes of the tool, what it did to the machine is taken back: by itself, by its watchdog, or by `heal`.
 //!
 //! The tests with disks need root and loop devices (`disks_here`), those with networks root, TUN and nftables (`networks`).
+//! The moments of the kills are drawn: a test that fails prints the seed that draws them again.
 
 // A failed unwrap is a failed test.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, unreachable_pub)]
@@ -10,7 +11,9 @@ mod groups_here;
 mod healed;
 mod killed;
 
+use std::hash::{BuildHasher, RandomState};
 use std::io::{Read, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -22,6 +25,8 @@ use killed::Killed;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 use stampede_chaos::network::probe;
 use stampede_chaos::scenario::BackEnd;
 use stampede_chaos::undo::{Confirmed, Identity, Journal, Undo, heal, left, lives, scan};
@@ -81,6 +86,20 @@ orders = "50/s"
 back_end = "BACK_END"
 "#;
 
+/// To follow `SWITCHED`: when a node is paused, the cut is on.
+const CUT_AND_PAUSE: &str = r#"
+[[faults.at]]
+kind = "isolate-leader"
+at = "100ms"
+lasts = "8s"
+
+[[faults.at]]
+kind = "pause-follower"
+at = "400ms"
+lasts = "8s"
+beside = true
+"#;
+
 /// Nodes in control groups of their own.
 const GROUPED: &str = r#"
 name = "grouped"
@@ -110,6 +129,22 @@ limit = { cpu = "10%" }
 const DEAF: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
 /// No node either, but it ends with its standard input, as one does.
 const HEARS: &str = "#!/bin/sh\nexec cat\n";
+
+/// At which the tool is killed.
+struct Moments(ChaCha8Rng);
+
+impl Moments {
+    fn from_printed_seed() -> Self {
+        let seed: u64 =
+            std::env::var("DRILL_KILL_SEED").map_or_else(|_| RandomState::new().hash_one(0), |seed| seed.parse().unwrap());
+        eprintln!("the same moments again: DRILL_KILL_SEED={seed}");
+        Self(ChaCha8Rng::seed_from_u64(seed))
+    }
+
+    fn wait(&mut self, within_ms: Range<u64>) {
+        std::thread::sleep(Duration::from_millis(self.0.random_range(within_ms)));
+    }
+}
 
 fn until(what: &str, is_so: impl Fn() -> bool) {
     until_some(what, || is_so().then_some(()));
@@ -340,6 +375,11 @@ impl Drill {
         self.nodes().len() == 3
     }
 
+    fn is_paused(&self) -> bool {
+        let stat = |node: &Identity| std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default();
+        self.nodes().iter().any(|node| stat(node).contains(") T "))
+    }
+
     /// With its watchdog, at once.
     fn kill_both(&mut self) {
         assert!(self.tool.try_wait().unwrap().is_none(), "it is at work");
@@ -363,6 +403,7 @@ fn of_a_drill_that_was_killed_nothing_stays() {
     }
     let mut drill = Drill::of_disks();
     drill.until("a disk stood still", Drill::is_frozen);
+    Moments::from_printed_seed().wait(0..500);
     drill.tool.kill().unwrap();
     drill.tool.wait().unwrap();
     // It has looked for a while whether anything more shows itself.
@@ -376,9 +417,11 @@ fn of_a_drill_that_was_killed_while_it_was_prepared_nothing_stays() {
     if !has_disks(TOOL) {
         return;
     }
+    let mut moments = Moments::from_printed_seed();
     for begun in 1..=6 {
         let mut drill = Drill::of_disks();
         drill.until("so much had begun", |drill| drill.has_begun(begun));
+        moments.wait(0..10);
         drill.tool.kill().unwrap();
         drill.tool.wait().unwrap();
         until("the watchdog is done", || watchdog_of(&drill.run).is_none());
@@ -391,11 +434,12 @@ fn of_a_drill_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
     if !has_disks(TOOL) {
         return;
     }
-    // While disks are made; and three moments in which others are hurt or not.
-    for after_ms in [150, 2_500, 4_100, 5_700] {
+    let mut moments = Moments::from_printed_seed();
+    // While disks are made; and two moments in which others are hurt or not.
+    for after_ms in [0..500, 500..3_500, 3_500..6_000] {
         let mut drill = Drill::of_disks();
         drill.until("it had begun", |drill| drill.has_begun(1));
-        std::thread::sleep(Duration::from_millis(after_ms));
+        moments.wait(after_ms);
         drill.kill_both();
         drill.heal();
     }
@@ -438,6 +482,7 @@ fn of_a_drill_in_namespaces_that_was_killed_nothing_stays() {
 
 #[test]
 fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+    let mut moments = Moments::from_printed_seed();
     for back_end in networks() {
         let mut drill = Drill::of_namespaces(back_end, DEAF);
         drill.until("three nodes were in their namespaces", Drill::is_up);
@@ -450,14 +495,39 @@ fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothin
         assert!(nodes.iter().all(lives), "they are deaf");
         drill.heal();
         // While namespaces are made, and nodes started.
-        for after_ms in [0, 5, 15, 30, 60] {
+        for after_ms in [0..3, 3..10, 10..20, 20..40, 40..80] {
             let mut drill = Drill::of_namespaces(back_end, HEARS);
             drill.until("it had begun", |drill| drill.has_begun(1));
-            std::thread::sleep(Duration::from_millis(after_ms));
+            moments.wait(after_ms);
             drill.kill_both();
             drill.heal();
         }
         assert_eq!(links(), Vec::<String>::new());
+    }
+}
+
+/// A paused node does not see its standard input close.
+#[test]
+fn of_a_drill_that_was_killed_while_a_node_was_paused_and_links_were_cut_nothing_stays() {
+    let mut moments = Moments::from_printed_seed();
+    // Rules of the kernel, where there are any: other cuts are in the tool, and end with it.
+    let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
+    let scenario = SWITCHED.replace("BACK_END", back_end.name()) + CUT_AND_PAUSE;
+    for has_watchdog in [true, false] {
+        let mut drill = Drill::start(&scenario, None);
+        drill.until("a node was paused", Drill::is_paused);
+        let nodes = drill.nodes();
+        moments.wait(0..500);
+        if has_watchdog {
+            drill.tool.kill().unwrap();
+            drill.tool.wait().unwrap();
+            until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        } else {
+            drill.kill_both();
+            drill.heal();
+        }
+        until("no node is left", || !nodes.iter().any(lives));
+        assert_eq!((scan(&drill.run).unwrap(), links()), (Vec::new(), Vec::new()));
     }
 }
 
@@ -485,14 +555,15 @@ fn of_a_drill_with_control_groups_that_was_killed_with_its_watchdog_heal_leaves_
     if !has_groups(TOOL) {
         return;
     }
+    let mut moments = Moments::from_printed_seed();
     // With all there, and while groups are made and nodes started.
-    for after_ms in [None, Some(0), Some(2), Some(5), Some(15)] {
+    for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
         let mut drill = Drill::of_groups(if after_ms.is_none() { DEAF } else { HEARS });
-        match after_ms {
+        match after_ms.clone() {
             None => drill.until("three nodes were in their groups", Drill::is_up),
             Some(after_ms) => {
                 drill.until("it had begun", |drill| drill.has_begun(1));
-                std::thread::sleep(Duration::from_millis(after_ms));
+                moments.wait(after_ms);
             }
         }
         drill.kill_both();

@@ -243,6 +243,30 @@ fn a_short_drill_holds_and_leaves_its_verdict_and_nothing_else() {
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
 }
 
+#[test]
+fn a_run_that_is_judged_again_has_its_first_verdict() {
+    let _alone = one_at_a_time();
+    let mut drill = Drill::start(SHORT);
+    drill.has_held();
+    let verdict = || {
+        let mut verdict = drill.verdict();
+        verdict.as_object_mut().unwrap().retain(|key, _| !matches!(key.as_str(), "judged_in_ms" | "judging_ms"));
+        verdict
+    };
+    let first = verdict();
+    std::fs::remove_file(drill.run.join("verdict.json")).unwrap();
+    let again = Command::new(TOOL).arg("recheck").arg(&drill.run).output().unwrap();
+    assert!(matches!(again.status.code(), Some(0..=2)), "{again:?}");
+    assert_eq!(verdict(), first);
+}
+
+#[test]
+fn a_cluster_that_takes_no_write_after_the_heal_has_not_held_however_slow_the_machine() {
+    assert!(include_str!("../src/checks/recovery.rs").contains(held::NO_FRESH_WRITE), "the judge has other words for it");
+    assert!(held::decides("V14", held::NO_FRESH_WRITE));
+    assert!(!held::decides("V14", "fault 1: p99 was not back at 500 ms within 2000 ms"));
+}
+
 /// With an orderly stop of the leader after it, so that the new member's vote counts.
 #[test]
 fn a_follower_that_lost_its_disk_ends_the_drill_as_another_member_with_a_vote() {
@@ -337,6 +361,20 @@ fn a_guard_that_trips_ends_the_drill_with_4_and_leaves_no_process() {
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
+    assert!(drill.node_pids().iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
+}
+
+#[test]
+fn money_that_stays_at_risk_ends_the_drill_with_4() {
+    let _alone = one_at_a_time();
+    // Nobody pays second payments back; and the guard has time, however slow the machine.
+    let owing = SHORT.replace("cancel = \"4%\"", "double_payment = \"50%\"").replace("faults = \"5s\"", "faults = \"60s\"");
+    let mut drill = Drill::start(&format!("{owing}\n[guards]\nmoney_at_risk = {{ above_idr = 10000, lasts = \"500ms\" }}\n"));
+    let mut said = String::new();
+    drill.stderr.read_to_string(&mut said).unwrap();
+    drill.tool.stdout.take().unwrap().read_to_string(&mut said).unwrap();
+    assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
+    assert!(said.contains("guards.money_at_risk: "), "{said}");
     assert!(drill.node_pids().iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
 }
 

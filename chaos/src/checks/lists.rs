@@ -1,6 +1,7 @@
 //! A page of a list, beside what the model holds after the index that the page claims to be good for.
 
 use std::collections::BinaryHeap;
+use std::ops::Bound::{Excluded, Unbounded};
 
 use indexmap::map::Slice;
 
@@ -34,14 +35,15 @@ pub(super) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[Payme
             && (list.states.is_empty() || list.states.contains(&state(refund)))
     };
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
-    // Few payments are owed back: who asks for those alone need not wait for all.
+    // Those that are owed back stand in the order of the list: a page of them alone costs no more than its length.
     let page = if list.states.is_empty() || list.states.contains(&PaymentState::Applied) {
         let recorded = within(&ledger.payments, list.recorded, |payment| payment.recorded_at_ms);
         let wanted = recorded.iter().filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
         Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
     } else {
-        let wanted = ledger.refunds.iter().filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
-        Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
+        let behind = ledger.refunds.range::<PaymentName, _>((list.after.as_ref().map_or(Unbounded, Excluded), Unbounded));
+        let wanted = behind.filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
+        Page::new(wanted.map(|(name, _)| name).take(shown.len() + 1), shown_names, list.page_size, has_more)
     };
     page.fault(|name| format!("payment {}", name.payment_id)).or_else(|| {
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, shown_payment_difference(ledger, seen)?)))?;

@@ -3,14 +3,15 @@
 use crate::network::Direction;
 use crate::scenario::FaultKind;
 
-/// `all`: in the order of their ids, which is also that of the ring.
-pub(super) fn directions(kind: FaultKind, targets: &[u16], all: &[u16]) -> Vec<Direction> {
+/// `choice`: picks a follower, where one is wanted. `all`: in the order of their ids, which is also that of the ring.
+pub(super) fn directions(kind: FaultKind, choice: u32, targets: &[u16], all: &[u16]) -> Vec<Direction> {
     let pairs = all.iter().flat_map(|from| all.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to);
+    let others: Vec<u16> = all.iter().copied().filter(|one| !targets.contains(one)).collect();
     let is_hit = |(from, to): &Direction| match kind {
         FaultKind::MuteLeader => targets.contains(from),
+        FaultKind::MuteLeaderToOne => targets.contains(from) && *to == others[choice as usize % others.len()],
         FaultKind::DeafenLeader => targets.contains(to),
         FaultKind::Bridge => {
-            let others: Vec<u16> = all.iter().copied().filter(|one| !targets.contains(one)).collect();
             let half = |one: &u16| others.iter().position(|other| other == one).map(|at| at < others.len() / 2);
             half(from).zip(half(to)).is_some_and(|(one, other)| one != other)
         }
@@ -43,39 +44,45 @@ mod tests {
 
     #[test]
     fn one_node_is_cut_off_both_ways_or_one_way() {
-        assert_eq!(directions(FaultKind::MuteLeader, &[2], &[1, 2, 3]), [(2, 1), (2, 3)]);
-        assert_eq!(directions(FaultKind::DeafenLeader, &[2], &[1, 2, 3]), [(1, 2), (3, 2)]);
-        let isolated = directions(FaultKind::IsolateLeader, &[2], &[1, 2, 3]);
+        assert_eq!(directions(FaultKind::MuteLeader, 0, &[2], &[1, 2, 3]), [(2, 1), (2, 3)]);
+        assert_eq!(directions(FaultKind::DeafenLeader, 0, &[2], &[1, 2, 3]), [(1, 2), (3, 2)]);
+        let isolated = directions(FaultKind::IsolateLeader, 0, &[2], &[1, 2, 3]);
         assert_eq!(isolated, [(1, 2), (2, 1), (2, 3), (3, 2)]);
     }
 
     #[test]
+    fn one_link_is_cut_from_the_leader_to_the_chosen_follower() {
+        let cut = [0, 1, 2].map(|choice| directions(FaultKind::MuteLeaderToOne, choice, &[2], &[1, 2, 3]));
+        assert_eq!(cut.concat(), [(2, 1), (2, 3), (2, 1)]);
+    }
+
+    #[test]
     fn of_two_halves_each_hears_itself() {
-        let cut = directions(FaultKind::IsolateMinority, &[2, 5], &FIVE);
+        let cut = directions(FaultKind::IsolateMinority, 0, &[2, 5], &FIVE);
         assert_eq!((hears(2, &cut), hears(5, &cut)), (vec![5], vec![2]));
         assert_eq!((hears(1, &cut), hears(3, &cut), hears(4, &cut)), (vec![3, 4], vec![1, 4], vec![1, 3]));
     }
 
     #[test]
     fn bad_links_are_those_between_all() {
-        assert_eq!(directions(FaultKind::LossyLinks, &FIVE, &FIVE).len(), 20);
-        assert_eq!(directions(FaultKind::CorruptLinks, &[1, 2, 3], &[1, 2, 3]).len(), 6);
+        assert_eq!(directions(FaultKind::LossyLinks, 0, &FIVE, &FIVE).len(), 20);
+        assert_eq!(directions(FaultKind::CorruptLinks, 0, &[1, 2, 3], &[1, 2, 3]).len(), 6);
     }
 
     #[test]
     fn a_bridge_is_all_that_two_halves_share() {
-        let cut = directions(FaultKind::Bridge, &[3], &FIVE);
+        let cut = directions(FaultKind::Bridge, 0, &[3], &FIVE);
         assert_eq!(hears(3, &cut), [1, 2, 4, 5]);
         assert_eq!((hears(1, &cut), hears(2, &cut)), (vec![2, 3], vec![1, 3]));
         assert_eq!((hears(4, &cut), hears(5, &cut)), (vec![3, 5], vec![3, 4]));
-        assert_eq!(directions(FaultKind::Bridge, &[2], &[1, 2, 3]), [(1, 3), (3, 1)]);
+        assert_eq!(directions(FaultKind::Bridge, 0, &[2], &[1, 2, 3]), [(1, 3), (3, 1)]);
     }
 
     #[test]
     fn in_a_ring_each_node_hears_a_majority_and_no_two_the_same() {
         for nodes in 5..=7 {
             let all: Vec<u16> = (1..=nodes).collect();
-            let cut = directions(FaultKind::MajoritiesRing, &all, &all);
+            let cut = directions(FaultKind::MajoritiesRing, 0, &all, &all);
             let mut majorities = Vec::new();
             for node in &all {
                 let heard: Vec<u16> = all.iter().copied().filter(|other| !cut.contains(&(*node, *other))).collect();

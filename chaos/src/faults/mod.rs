@@ -25,7 +25,7 @@ mod target;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use futures_util::future::try_join_all;
+use futures_util::future::{join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cluster::{Cluster, Node, NotThere};
@@ -37,6 +37,7 @@ use crate::scenario::{FaultKind, Guards, Hurt, Span};
 use plan::{Plan, PlannedFault};
 use schedule::Schedule;
 use target::Target;
+pub(crate) use target::nodes_left;
 
 /// Between two looks for an effect.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
@@ -122,7 +123,7 @@ impl Strike<'_> {
     async fn carry_out(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         match self.fault.kind.hurt() {
             Hurt::Ends => self.end(targets, problems).await,
-            Hurt::Pauses => self.pause(targets).await,
+            Hurt::Pauses => self.pause(only(targets)?).await,
             Hurt::CutsPower => self.cut_power(targets).await,
             Hurt::StallsDisks => self.stall_disks(targets).await,
             Hurt::FailsDisks => self.fail_disks(targets, problems).await,
@@ -184,24 +185,23 @@ impl Strike<'_> {
         Ok(has_landed)
     }
 
-    async fn pause(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    /// It lasts from its signal on, and at least for the [`limits::STATUS_DEADLINE`] in which it is seen not to answer.
+    async fn pause(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
         let mut has_landed = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            if !node.pause().await? {
-                continue;
-            }
-            self.note(FaultStage::Injected, *target)?;
-            if until(limits::KILL_DEADLINE, || async { node.status().await.is_none() }).await {
-                self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
-            }
+        if node.pause().await? {
+            self.note(FaultStage::Injected, target)?;
+            let effect = async {
+                let is_silent = until(limits::KILL_DEADLINE, || async { node.status().await.is_none() }).await;
+                if is_silent {
+                    self.note(FaultStage::Effective, target)?;
+                }
+                anyhow::Ok(is_silent)
+            };
+            has_landed = join(effect, sleep(self.fault.lasts())).await.0?;
         }
-        sleep(self.fault.lasts()).await;
-        for target in targets {
-            self.cluster.node(target.node).resume().await?;
-            self.until_there(*target).await?;
-        }
+        node.resume().await?;
+        self.until_there(target).await?;
         Ok(has_landed)
     }
 
@@ -209,7 +209,7 @@ impl Strike<'_> {
     async fn change_network(&self, targets: &[Target], passage: Passage, hit: Hit) -> anyhow::Result<bool> {
         let network = self.cluster.network().context("the scenario's faults need a network of the tool's own")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> = cuts::directions(self.fault.kind, &target::nodes(targets), &all);
+        let directions: Vec<Direction> = cuts::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
         let begun = Instant::now();
         network.set(directions.iter().copied(), passage)?;
         for target in targets {

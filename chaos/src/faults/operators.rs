@@ -1,6 +1,8 @@
 //! What operators do to a cluster under load, on purpose and by mistake.
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
+use tempfile::TempDir;
+use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use super::{Strike, Target, kill, until};
@@ -33,7 +35,13 @@ impl Strike<'_> {
     pub(super) async fn start_wrongly(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
+        let backup;
         let mistake = match self.fault.kind {
+            FaultKind::OldDiskFollower => {
+                let Some(outdated) = outdated_backup(node).await? else { return Ok(false) };
+                backup = outdated;
+                format!("node.data_dir={}", backup.path().display())
+            }
             FaultKind::WrongIdFollower => format!("node.id={}", other.id()),
             _ => format!("node.data_dir={}", other.data()?.display()),
         };
@@ -51,6 +59,21 @@ impl Strike<'_> {
         self.until_there(target).await?;
         Ok(true)
     }
+}
+
+/// A copy of its data directory as of one moment, behind which its log has gone on under the same leader. `None`: it has not.
+async fn outdated_backup(node: &Node) -> anyhow::Result<Option<TempDir>> {
+    let data = node.data()?;
+    let backup = tempfile::tempdir_in(data.parent().context("a data directory lies in another")?)?;
+    let Some(before) = node.status().await else { return Ok(None) };
+    node.pause().await?;
+    let copied = Command::new("cp").arg("-R").arg(data.join(".")).arg(backup.path()).kill_on_drop(true).status().await;
+    node.resume().await?;
+    ensure!(copied?.success(), "{} was not copied", data.display());
+    let Some(then) = node.status().await else { return Ok(None) };
+    sleep(limits::BACKUP_AGE).await;
+    let is_outdated = node.status().await.is_some_and(|now| now.term == before.term && now.applied_index > then.last_log_index);
+    Ok(is_outdated.then_some(backup))
 }
 
 async fn set_drained(node: &Node, drained: bool) -> Result<(), NotThere> {

@@ -33,7 +33,7 @@ pub struct PlannedFault {
     pub kind: FaultKind,
     /// After the fault phase began, or after its condition became true. It fires later if the one before is not yet healed.
     pub at_ms: u64,
-    /// From its effect until it is undone.
+    /// From its effect until it is undone; of a pause or a cut, from its firing.
     pub lasts_ms: u64,
     pub parameters: Parameters,
     /// Picks among several possible targets, files, moments: this modulo their number.

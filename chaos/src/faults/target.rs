@@ -1,5 +1,6 @@
 //! Whom a fault hits: found when it fires, by asking the nodes themselves.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -8,7 +9,7 @@ use super::plan::PlannedFault;
 use crate::cluster::Cluster;
 use crate::history::{NodeRole, wire};
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
+use crate::proto::admin::{GetStatusResponse, NodeRole as WireRole};
 
 /// Between two looks for a target.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
@@ -77,10 +78,22 @@ pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
     targets
 }
 
+/// How many of a whole cluster are left with all of `together` on: the fewest and the most, for it may matter who leads.
+pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
+    let left_under = |leader: u16| {
+        let role = |node: u16| if node == leader { WireRole::Leader } else { WireRole::Follower };
+        let status = |node: u16| (node, GetStatusResponse { role: role(node).into(), ..GetStatusResponse::default() });
+        let statuses: Vec<_> = (1..=nodes).map(status).collect();
+        let takes_away = together.iter().filter(|fault| fault.kind.takes_away());
+        let away: BTreeSet<u16> = takes_away.flat_map(|fault| choose(fault, &statuses)).map(|target| target.node).collect();
+        statuses.len() - away.len()
+    };
+    (1..=nodes).map(left_under).fold((usize::from(nodes), 0), |(fewest, most), left| (left.min(fewest), left.max(most)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::admin::NodeRole as WireRole;
     use crate::scenario::{FaultKind, Parameters};
 
     fn status(node: u16, role: WireRole, term: u64) -> (u16, GetStatusResponse) {

@@ -106,7 +106,7 @@ pub struct Ledger {
     pub orders: Table<OrderId, Order>,
     pub payments: Table<PaymentName, Payment>,
     /// Of every payment that issued nothing, or whose stamps were voided.
-    pub refunds: Map<PaymentName, Refund>,
+    pub refunds: BTreeMap<PaymentName, Refund>,
     /// Not settled, oldest first. (A command makes one refund due at most.)
     pub refunds_due: BTreeMap<Place, PaymentName>,
     /// Version n stands at n - 1.

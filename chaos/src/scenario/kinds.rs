@@ -68,6 +68,8 @@ kinds! {
     MuteLeader "mute-leader" Cuts "leader" 3;
     /// What its peers send to the leader is not heard; what it sends is.
     DeafenLeader "deafen-leader" Cuts "leader" 3;
+    /// What the leader sends to one follower is not heard; all else is. The leader counts as away: the others hear each other.
+    MuteLeaderToOne "mute-leader-to-one" Cuts "leader" 3;
     /// One node hears all others, which are in two halves that do not hear each other.
     Bridge "bridge" Cuts "" 3;
     /// Each node hears a majority, and no two the same one.
@@ -142,6 +144,8 @@ kinds! {
     WrongIdFollower "wrong-id-follower" StartsWrongly "follower" 3;
     /// A follower is started on the data directory of another node that runs, and must find it locked.
     WrongDiskFollower "wrong-disk-follower" StartsWrongly "follower" 3;
+    /// A follower is started on a backup of its data directory, which lacks what it has acknowledged since, and must end.
+    OldDiskFollower "old-disk-follower" StartsWrongly "follower" 3;
     /// The payment provider takes money and tells no node of it; then all its notices come at once.
     ProviderDown "provider-down" StopsNotices "" 1;
     /// Each of its notices comes `delay` later.

@@ -485,8 +485,8 @@ mod tests {
             (with("apart = \"3s\"", "apart = \"3s\"\npause = \"1s\""), "pause"),
             (with("lasts = \"2s\"", "lasts = \"9s\""), "faults.when.faults.lasts must be 0s to 8s"),
             (with_fault("pause-follower", ""), "pause-leader and pause-follower overlap"),
-            (with_fault("slow-leader", "delay = \"5ms\""), "mute-leader and slow-leader overlap"),
-            (with("kind = \"mute-leader\"", "kind = \"bridge\""), "bridge leaves a majority only while nothing else"),
+            (with_fault("slow-leader", "delay = \"5ms\""), "mute-leader-to-one and slow-leader overlap"),
+            (with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""), "bridge leaves a majority only while nothing else"),
         ] {
             let error = refused.expect_err(told);
             assert!(error.contains(told), "{error}");
@@ -591,7 +591,7 @@ mod tests {
 
     #[test]
     fn a_guard_has_its_bounds_and_no_key_that_is_unknown() {
-        let with = |guard: &str| Scenario::parse(&smoke_with("[bounds]", &format!("[guards]\n{guard}\n\n[bounds]")));
+        let with = |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
         let money = |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
         let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money(""))).expect("valid").guards;
         assert_eq!((guards.nodes_left_min(3), Guards::default().nodes_left_min(3)), (Some(3), None));

@@ -169,7 +169,7 @@ mod tests {
         let kept = pieces.keep(&[1]);
         let [when] = &kept.faults.when[..] else { panic!("one condition") };
         assert_eq!((when.faults.len(), when.faults[0].after), (1, scenario.faults.when[0].faults[1].after));
-        assert_eq!(when.faults[0].kind, FaultKind::MuteLeader);
+        assert_eq!(when.faults[0].kind, FaultKind::MuteLeaderToOne);
         assert!(pieces.keep(&[]).faults.when.is_empty());
     }
 }

@@ -14,6 +14,12 @@ use stampede_chaos::verdict::{Exit, VERDICT_SCHEMA, Verdict};
 
 /// What the judge holds against a clock, `unreachable` being V14 by another name. (V22 does only where there is a surge.)
 const TIMED: [&str; 3] = ["V14", "V15", "unreachable"];
+/// Of V14, and no matter of pace: service did not come back at all.
+pub const NO_FRESH_WRITE: &str = "no fresh write succeeded after the heal";
+
+pub fn decides(id: &str, text: &str) -> bool {
+    !TIMED.contains(&id) || text.contains(NO_FRESH_WRITE)
+}
 
 /// Why it did not hold; nothing if it did.
 pub fn broken(run: &Path) -> Vec<String> {
@@ -26,12 +32,13 @@ pub fn broken(run: &Path) -> Vec<String> {
     assert_eq!(verdict.schema, VERDICT_SCHEMA);
     let mut broken = scan(run).unwrap();
     for finding in verdict.findings() {
-        let told = finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive);
-        let told = told.map(|text| format!("{} seed {}, {}: {text}", verdict.scenario, verdict.seed, finding.id));
-        if TIMED.contains(&finding.id.as_str()) {
-            told.for_each(|told| eprintln!("on this machine: {told}"));
-        } else {
-            broken.extend(told);
+        for text in finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive) {
+            let told = format!("{} seed {}, {}: {text}", verdict.scenario, verdict.seed, finding.id);
+            if decides(&finding.id, text) {
+                broken.push(told);
+            } else {
+                eprintln!("on this machine: {told}");
+            }
         }
     }
     broken

@@ -74,8 +74,7 @@ impl Maker {
 
     fn scanned_after_issue(&self) -> impl Iterator<Item = admin::scan_ledger_response::Item> {
         use admin::scan_ledger_response::Item;
-        let refunds: BTreeMap<_, _> = self.ledger.refunds.iter().collect();
-        let refunds = refunds.into_iter().map(|(name, refund)| {
+        let refunds = self.ledger.refunds.iter().map(|(name, refund)| {
             Item::Refund(v1::Refund {
                 payment: Some(wire_name(name)),
                 order_id: order_text(refund.order),
