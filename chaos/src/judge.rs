@@ -130,7 +130,7 @@ fn print_verdict(verdict: &Verdict) {
     );
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
         println!(
-            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} in the run's best 4 s"
+            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} at the run's best"
         );
     }
     verdict.footprints.iter().for_each(|growth| println!("taken   {growth}"));

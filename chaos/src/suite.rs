@@ -134,7 +134,7 @@ fn one_run(one: &Planned<'_>, options: &Options, interrupt: &Interrupt) -> Done 
             let kept = remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
             (judgement.exit, format!("held{kept}"))
         }
-        Ok((folder, judgement)) => (judgement.exit, format!("{}: {}", judgement.summary(), folder.root().display())),
+        Ok((_, judgement)) => (judgement.exit, judgement.summary()),
         Err(error) => (Exit::ToolFailed, format!("{error:#}")),
     };
     if exit != Exit::Interrupted {
@@ -151,8 +151,8 @@ mod tests {
 
     use super::*;
 
-    /// Beside the buyers' time: to start nodes, ask, drain, scan and judge. (Five runs took 270 s, 225 s of which were theirs.)
-    const BESIDE_BUYERS: Duration = Duration::from_secs(9);
+    /// Beside the buyers' time: to start nodes, ask, drain, scan and judge. (Over a whole suite it was less than four seconds a run.)
+    const BESIDE_BUYERS: Duration = Duration::from_secs(7);
 
     /// Two cores have one at a time.
     #[test]

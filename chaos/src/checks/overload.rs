@@ -3,9 +3,10 @@
 //!
 //! Goodput is judged in scenarios that bring such a load: those with `bounds.goodput_share`. What was issued a second during the surge
 //! (the phase of the faults, behind the time in which the queues fill up) is held against the best that the same run showed in any
-//! `PEAK_NS` of its arrivals, the surge included: what the warm-up was *offered* is no peak. So the arrivals must climb through what
-//! the cluster can serve, as `arrivals = "surge"` does. A machine that slows the tool down, too, is not the cluster's doing: such a
-//! surge leaves the run inconclusive.
+//! stretch of its arrivals that is as long as the warm-up, the surge included. So the arrivals must climb through what the cluster can
+//! serve, as `arrivals = "surge"` does, and the warm-up must be long enough for a pace that can be kept: a few seconds may be a queue
+//! that runs empty, between two flushes. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the
+//! run inconclusive.
 
 use std::ops::Range;
 
@@ -21,16 +22,13 @@ use crate::history::{Phase, Purpose};
 
 /// Share of the surge that is not counted.
 const SETTLING_PARTS: u64 = 4;
-/// What a peak lasts: one that is shorter may be a queue that runs empty, and the longer it is the less of it is noise.
-const PEAK_NS: u64 = 4_000 * MS;
-
 /// From so many times the peak on, the surge is one.
 const OVERLOAD: f64 = 2.0;
 
 /// Of a run with a surge: what was issued, and what was offered. Orders a second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Goodput {
-    /// The most in any four seconds of the run's arrivals.
+    /// The most in any stretch of the run's arrivals that is as long as its warm-up.
     pub peak_per_s: f64,
     /// In the surge, behind its first quarter.
     pub surge_per_s: f64,
@@ -53,8 +51,9 @@ pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
 #[must_use]
 pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     evidence.facts.bounds.goodput_share?;
-    let surge = counted(&surge(evidence)?);
+    let surge = surge(evidence)?;
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
+    let (warm_up_ns, surge) = (surge.start.saturating_sub(arrivals.start), counted(&surge));
     let of = |asked, at_ns: fn(&Moment) -> u64, counts: fn(&Moment) -> bool| {
         let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
         let mut times: Vec<u64> = calls.map(at_ns).collect();
@@ -64,7 +63,7 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     let issues = of(Asked::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
     let offered = of(Asked::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
     Some(Goodput {
-        peak_per_s: tenths(peak(&issues, &arrivals)),
+        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns)),
         surge_per_s: tenths(per_s(&issues, &surge)),
         offered_per_s: tenths(per_s(&offered, &surge)),
     })
@@ -110,10 +109,10 @@ fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
     if length_ms == 0 { 0.0 } else { count as f64 * 1_000.0 / length_ms as f64 }
 }
 
-/// In the best stretch of [`PEAK_NS`] that is all within.
-fn peak(times_ns: &[u64], within: &Range<u64>) -> f64 {
-    let starts = times_ns.iter().filter(|at| **at >= within.start && *at + PEAK_NS <= within.end);
-    starts.map(|start| per_s(times_ns, &(*start..start + PEAK_NS))).fold(0.0, f64::max)
+/// In the best stretch of `length_ns` that is all within.
+fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
+    let starts = times_ns.iter().filter(|at| **at >= within.start && *at + length_ns <= within.end);
+    starts.map(|start| per_s(times_ns, &(*start..start + length_ns))).fold(0.0, f64::max)
 }
 
 #[cfg(test)]
@@ -166,34 +165,27 @@ mod tests {
     #[test]
     fn what_the_surge_issues_is_held_against_the_best_that_the_run_showed() {
         assert_eq!(judged(&run(|_| 100)), (0, vec![]));
-        // The warm-up was offered little; the surge begins with what the cluster can, and does not keep it.
-        let falls = |second| {
-            if second < 10 {
-                48
-            } else if second < 15 {
-                100
-            } else {
-                49
-            }
+        // Little is offered at first; then the cluster issues what it can, and does not keep that up.
+        let falls_to = |rest| {
+            run(|second| match second {
+                0..5 => 48,
+                5..15 => 100,
+                _ => rest,
+            })
         };
-        assert_eq!(judged(&run(falls)).0, 1, "at 49 % of the peak");
-        let goodput = goodput(&run(falls)).unwrap();
-        assert_eq!((goodput.peak_per_s, goodput.surge_per_s, goodput.offered_per_s), (100.0, 49.0, 147.0));
-        let stays = |second| {
-            if second < 10 {
-                48
-            } else if second < 15 {
-                100
-            } else {
-                91
-            }
-        };
-        assert_eq!(judged(&run(stays)), (0, vec![]));
+        assert_eq!(goodput(&falls_to(49)), Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 }));
+        assert_eq!(judged(&falls_to(89)), (1, vec![]));
+        assert_eq!(judged(&falls_to(90)), (0, vec![]));
     }
 
     #[test]
-    fn a_second_that_is_quicker_than_all_others_is_no_peak() {
-        assert_eq!(judged(&run(|second| if second == 12 { 130 } else { 100 })), (0, vec![]));
+    fn a_queue_that_runs_empty_is_no_peak() {
+        let catches_up = |second| match second {
+            2..6 => 80,
+            6..10 => 120,
+            _ => 100,
+        };
+        assert_eq!(judged(&run(catches_up)), (0, vec![]));
     }
 
     #[test]

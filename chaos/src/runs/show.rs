@@ -72,7 +72,7 @@ fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
         writeln!(
             text,
-            "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge, {peak_per_s} in the best 4 s"
+            "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge, {peak_per_s} at the run's best"
         )?;
     }
     verdict.footprints.iter().try_for_each(|growth| writeln!(text, "taken     {growth}"))?;
