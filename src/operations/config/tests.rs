@@ -101,7 +101,9 @@ fn an_unknown_variable_of_ours_is_refused_and_a_client_variable_is_not_ours() {
     ] {
         assert_eq!(nearest(variable), format!("unknown variable {variable}; the nearest is {meant}"));
     }
-    for known in ["STAMPEDE_ADMIN", "STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"] {
+    for known in
+        [crate::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"]
+    {
         assert_eq!(nearest(known), "", "{known}");
     }
     assert!(error.problems[0].starts_with("unknown key raft.heartbeats in environment STAMPEDE_RAFT__HEARTBEATS"), "{error}");
