@@ -85,7 +85,7 @@ fn a_copied_disk_is_refused_whether_it_claims_the_address_or_another() {
 }
 
 #[test]
-fn a_follower_on_an_older_copy_of_its_disk_ends_and_its_leader_goes_on() {
+fn a_follower_on_an_older_copy_of_its_disk_ends_and_the_others_go_on() {
     // Only the leader to whom it has acknowledged more can know: no hitch of the machine is to bring another.
     let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
     let (node, backup) = (a_follower(&cluster), cluster.data_dir(9));

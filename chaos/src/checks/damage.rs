@@ -38,7 +38,7 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
         if let Some((number, ..)) = mistaken.iter().find(is_then) {
             if code != Some(UNUSABLE) {
                 finding.violated(&[], None, || {
-                    format!("fault {number}: node {node} was started with what is another's and did not end with {UNUSABLE}")
+                    format!("fault {number}: node {node} was started on a wrong disk or id and did not end with {UNUSABLE}")
                 });
             }
             continue;

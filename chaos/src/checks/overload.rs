@@ -3,12 +3,12 @@
 //!
 //! Goodput is judged in scenarios that bring such a load: those with `bounds.goodput_share`. What was issued a second during the surge
 //! (the phase of the faults, behind the time in which the queues fill up) is held against the best that the same run showed in any
-//! stretch of its arrivals that is as long as the warm-up, the surge included. So the arrivals must climb through what the cluster can
-//! serve, as `arrivals = "surge"` does, and the warm-up must be long enough for a pace that can be kept: a few seconds may be a queue
-//! that runs empty, between two flushes. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the
-//! run inconclusive.
+//! stretch of its arrivals that is as long as the warm-up: a few seconds may be a queue that runs empty, between two flushes. Much of
+//! any such stretch is an overload already, so the peak is no less than what the cluster served before the arrivals, to buyers who
+//! waited for each other. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the run inconclusive.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +19,7 @@ use super::{Evidence, Finding};
 use crate::evidence::{Asked, Known, Moment};
 use crate::figures::tenths;
 use crate::history::{Phase, Purpose};
+use crate::limits;
 
 /// Share of the surge that is not counted.
 const SETTLING_PARTS: u64 = 4;
@@ -28,7 +29,7 @@ const OVERLOAD: f64 = 2.0;
 /// Of a run with a surge: what was issued, and what was offered. Orders a second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Goodput {
-    /// The most in any stretch of the run's arrivals that is as long as its warm-up.
+    /// The most in any stretch of the run's arrivals that is as long as its warm-up, or before them.
     pub peak_per_s: f64,
     /// In the surge, behind its first quarter.
     pub surge_per_s: f64,
@@ -63,7 +64,7 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     let issues = of(Asked::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
     let offered = of(Asked::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
     Some(Goodput {
-        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns)),
+        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns).max(pace(&issues, arrivals.start))),
         surge_per_s: tenths(per_s(&issues, &surge)),
         offered_per_s: tenths(per_s(&offered, &surge)),
     })
@@ -107,6 +108,13 @@ fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
     let count = times_ns.partition_point(|at| *at < within.end) - times_ns.partition_point(|at| *at < within.start);
     let length_ms = within.end.saturating_sub(within.start) / MS;
     if length_ms == 0 { 0.0 } else { count as f64 * 1_000.0 / length_ms as f64 }
+}
+
+/// While the tool found out what the cluster serves; 0 if it did not.
+fn pace(times_ns: &[u64], arrivals_ns: u64) -> f64 {
+    let Some(first_ns) = times_ns.first() else { return 0.0 };
+    let after = |time: Duration| (first_ns + time.as_secs() * 1_000 * MS).min(arrivals_ns);
+    per_s(times_ns, &(after(limits::PACE_BEGINS)..after(limits::PACE_LASTS)))
 }
 
 /// In the best stretch of `length_ns` that is all within.
@@ -176,6 +184,14 @@ mod tests {
         assert_eq!(goodput(&falls_to(49)), Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 }));
         assert_eq!(judged(&falls_to(89)), (1, vec![]));
         assert_eq!(judged(&falls_to(90)), (0, vec![]));
+    }
+
+    #[test]
+    fn who_slows_down_as_soon_as_the_load_climbs_is_held_to_what_it_served_before() {
+        let mut evidence = run(|second| if (2..10).contains(&second) { 100 } else { 67 });
+        evidence.phases = vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
+        assert_eq!(goodput(&evidence), Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 }));
+        assert_eq!(judged(&evidence), (1, vec![]));
     }
 
     #[test]

@@ -35,12 +35,12 @@ impl Strike<'_> {
     pub(super) async fn start_wrongly(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
-        let backup;
+        let term = || async { node.status().await.map(|status| status.term) };
+        let (mut backup, term_before) = (None, term().await);
         let mistake = match self.fault.kind {
             FaultKind::OldDiskFollower => {
                 let Some(outdated) = outdated_backup(node).await? else { return Ok(false) };
-                backup = outdated;
-                format!("node.data_dir={}", backup.path().display())
+                format!("node.data_dir={}", backup.insert(outdated).path().display())
             }
             FaultKind::WrongIdFollower => format!("node.id={}", other.id()),
             _ => format!("node.data_dir={}", other.data()?.display()),
@@ -52,6 +52,7 @@ impl Strike<'_> {
         node.start_wrongly(&mistake)?;
         self.note(FaultStage::Effective, target)?;
         if node.wait_down(limits::READY_DEADLINE).await.is_none() {
+            ensure!(backup.is_none() || term().await == term_before, "an election came between: no leader can know the backup");
             kill(node).await?;
         }
         sleep(self.fault.lasts()).await;
