@@ -164,12 +164,15 @@ mod tests {
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
             // What was committed last may not have been written yet when it was killed.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
-            damage_is_told(&Evidence { faults, statuses, ..Evidence::default() }).violations
+            let finding = damage_is_told(&Evidence { faults, statuses, ..Evidence::default() });
+            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            finding.violations
         };
         assert_eq!([says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken), [0; 3]);
         assert_eq!(broken(says(5_500, 7, 3, 99)), 1, "it forgot an entry");
         assert_eq!(broken(says(5_500, 7, 2, 120)), 1, "it voted again");
         assert_eq!(broken(says(5_500, 6, 3, 120)), 1, "it is in a term that was over");
+        assert_eq!(broken(says(5_000, 6, 3, 120)), 1, "from the moment of the damage");
         assert_eq!(broken(StatusSample { role: NodeRole::Shutdown, ..says(5_500, 6, 2, 0) }), 0, "it takes no part");
         assert_eq!(broken(says(6_500, 7, 3, 99)), 0, "it was mended");
     }

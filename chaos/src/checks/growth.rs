@@ -171,7 +171,8 @@ mod tests {
         for (more_bytes, violations) in [(0, 0), (1, 1)] {
             let mut evidence = run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
             evidence.facts.bounds.memory_bytes = Some(100 << 20);
-            assert_eq!(memory_is_bounded(&evidence).unwrap().violations, violations);
+            let found = memory_is_bounded(&evidence).unwrap();
+            assert_eq!((found.id.as_str(), found.checked, found.violations), ("V23", 90, violations));
         }
     }
 
@@ -187,9 +188,9 @@ mod tests {
     #[test]
     fn each_leak_is_found_by_its_name() {
         for (found, told) in [
-            (judged(|at, taken| taken.resident_bytes += at << 20), "KiB of memory"),
+            (judged(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
             (judged(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 descriptors"),
-            (judged(|at, taken| taken.log_bytes += at << 20), "KiB of log"),
+            (judged(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
             (judged(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger an order"),
         ] {
             assert!(found.violations == 1 && found.shown[0].text.ends_with(told), "{found:?}");
@@ -205,5 +206,14 @@ mod tests {
     #[test]
     fn a_scenario_without_the_bound_is_not_asked() {
         assert_eq!(nothing_grows(&Evidence::default()), None);
+    }
+
+    #[test]
+    fn a_node_may_grow_by_the_share_and_no_more() {
+        for (in_the_end, violations) in [(75, 0), (76, 1)] {
+            let mut evidence = run(|at, taken| taken.descriptors = if at < 60 { 50 } else { in_the_end });
+            evidence.facts.bounds.growth_share = Some(0.5);
+            assert_eq!(nothing_grows(&evidence).unwrap().violations, violations);
+        }
     }
 }

@@ -168,7 +168,7 @@ mod tests {
     fn who_waits_comes_back_as_another_and_has_a_vote_at_the_end_has_done_right() {
         let finding = lost_disks_come_back_anew(&lost(&as_it_should(), &[leads(500, 6)]));
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 0), "{:?}", finding.shown);
-        assert!(finding.checked >= 4);
+        assert_eq!(finding.checked, 5, "four samples of its own, and one of a later term");
     }
 
     #[test]
@@ -205,6 +205,7 @@ mod tests {
         let violations = |sample| lost_disks_come_back_anew(&lost(&as_it_should(), &[sample])).violations;
         assert_eq!([violations(follows(6, 3, 1)), violations(follows(6, 0, 3))], [1, 1]);
         assert_eq!(violations(follows(5, 0, 3)), 0, "that term had begun before");
+        assert_eq!(violations(StatusSample { at_ns: 200, ..follows(6, 3, 1) }), 1, "from the moment of its refusal");
     }
 
     #[test]
@@ -219,5 +220,36 @@ mod tests {
         let evidence = Evidence { history_is_cut: true, ..lost(&as_it_should()[..3], &[]) };
         let finding = lost_disks_come_back_anew(&evidence);
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 1));
+    }
+
+    #[test]
+    fn the_empty_disk_begins_with_the_next_start_of_its_own_node() {
+        let mut evidence = lost(&[says(150, 4, NodeRole::Learner, 5), says(400, 4, NodeRole::Follower, 5)], &[]);
+        evidence.processes.insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
+        assert_eq!(lost_disks_come_back_anew(&evidence).violations, 0);
+        let at = |at_ns| says(at_ns, 4, NodeRole::Learner, 5);
+        let losses = Losses::of(&evidence);
+        assert!(losses.lie_between(&at(149), &at(150)));
+        assert!(!losses.lie_between(&at(150), &at(151)));
+    }
+
+    #[test]
+    fn a_term_without_a_vote_and_a_vote_without_a_term_are_no_votes() {
+        for (term, voted_for) in [(5, 0), (0, 3)] {
+            let mut its_own = as_it_should();
+            (its_own[0].term, its_own[0].voted_for) = (term, voted_for);
+            assert_eq!(lost_disks_come_back_anew(&lost(&its_own, &[])).violations, 0, "{term} {voted_for}");
+        }
+    }
+
+    #[test]
+    fn a_vote_after_a_second_loss_does_not_count_for_the_first() {
+        let its_own =
+            [says(160, 4, NodeRole::Learner, 5), says(320, 5, NodeRole::Learner, 5), says(400, 5, NodeRole::Follower, 5)];
+        let mut evidence = lost(&its_own, &[]);
+        let again = FaultEvent { at_ns: 250, fault: 2, ..evidence.faults[0].clone() };
+        evidence.faults.push(again);
+        let found = lost_disks_come_back_anew(&evidence);
+        assert!(found.violations == 1 && found.shown[0].text.starts_with("fault 1:"), "{found:?}");
     }
 }

@@ -216,4 +216,29 @@ mod tests {
         evidence.moments.retain(|call| call.known != Known::Shed);
         assert_eq!(judged(&evidence), (0, vec!["no order was turned away: there was no overload".to_owned()]));
     }
+
+    #[test]
+    fn each_payment_is_looked_at_and_the_goodput_once() {
+        assert_eq!(overload_is_shed_in_order(&run(|_| 100)).checked, 30 * 100 + 1);
+    }
+
+    #[test]
+    fn an_overload_offers_twice_the_peak_and_has_orders_turned_away() {
+        let offered = |count: u64, known| {
+            let mut evidence = run(|_| 100);
+            evidence.moments.retain(|call| call.asked == Asked::Payment);
+            evidence.moments.extend((0..30 * count).map(|nth| call(nth * S / count, Asked::NewOrder, known)));
+            judged(&evidence).1
+        };
+        assert!(offered(200, Known::Shed).is_empty());
+        assert_eq!(offered(199, Known::Shed), ["199 orders/s were offered where 100 were issued: that is no overload"]);
+        assert_eq!(offered(200, Known::Executed), ["no order was turned away: there was no overload"]);
+    }
+
+    #[test]
+    fn what_is_issued_after_the_surge_is_no_peak() {
+        let mut evidence = run(|_| 100);
+        evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, Asked::Payment, Known::Issued)));
+        assert_eq!(judged(&evidence), (0, vec![]));
+    }
 }

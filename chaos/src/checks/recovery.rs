@@ -168,7 +168,7 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
 mod tests {
     use super::*;
     use crate::checks::timeline::acknowledged_writes;
-    use crate::history::{FaultEvent, NodeRole, ProcessEvent, ProcessStep, RunFacts};
+    use crate::history::{FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep, RunFacts};
 
     fn written(sent_ms: u64, answered_ms: u64) -> Acknowledged {
         let invoked_ns = sent_ms * MS;
@@ -388,5 +388,17 @@ mod tests {
         let mut none = Finding::new("V14", "");
         fresh_writes(&Evidence::default(), &mut none);
         assert_eq!((none.checked, none.violations), (0, 0));
+    }
+
+    #[test]
+    fn a_slow_sync_of_the_machine_excuses_the_window_that_it_reaches_into() {
+        let excuses = |at_ms: u64, took_ms: u64| {
+            let mut evidence = killed(2_000, |_| u64::MAX);
+            evidence.machine_syncs.push(MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS });
+            tool_was_late(&evidence, 1_000 * MS..1_500 * MS).is_some()
+        };
+        assert!(excuses(1_100, 201) && !excuses(1_100, 200));
+        assert!(excuses(701, 300) && !excuses(700, 300));
+        assert!(excuses(1_499, 300) && !excuses(1_500, 300));
     }
 }

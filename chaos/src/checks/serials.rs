@@ -371,6 +371,10 @@ impl<'a> Known<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checks::made::{self, FIRST_NUMBER, KEY, QUANTITY, SERIES};
+    use crate::evidence::Evidence;
+    use crate::history::PaymentOutcome;
+    use crate::serial_code::SerialCodes;
 
     fn claim((first, end): (u64, u64), order: u8, op: u64) -> Claim {
         Claim { series: *b"A24", first, end, order: [order; 16], op }
@@ -403,5 +407,64 @@ mod tests {
         let sighting = |first, quantity, order: u8| Sighting { quantity, ..Sighting::of_one(*b"A24", first, [order; 16], 1) };
         let claims = claims_of(&[sighting(0, 3, 1), sighting(1, 1, 1), sighting(1, 1, 2), sighting(2, 2, 1)]);
         assert_eq!(claims, [claim((0, 3), 1, 1), claim((1, 2), 2, 1), claim((2, 4), 1, 1)]);
+    }
+
+    fn genuine() -> CodesSeen {
+        SerialCodes::new(KEY).fold(SERIES, FIRST_NUMBER, QUANTITY)
+    }
+
+    /// Call 7, which is answered with the first three serials.
+    fn issue(codes: CodesSeen) -> Op {
+        let serials = Some(SerialsSeen { codes, ..made::serials() });
+        let answer = WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials };
+        made::call(7, [30, 40], made::pay("one"), made::written(5, answer))
+    }
+
+    fn placed_and_issued(codes: CodesSeen) -> Vec<Op> {
+        vec![made::call(6, [10, 20], made::place(QUANTITY), made::unknown()), issue(codes)]
+    }
+
+    fn opened(capacity: u64) -> Evidence {
+        let mut evidence = Evidence::default();
+        evidence.series.insert(SERIES, (FIRST_NUMBER, capacity));
+        evidence
+    }
+
+    /// What is broken, and unsure.
+    fn phantoms(evidence: &Evidence, ops: Vec<Op>) -> (u64, usize) {
+        let finding = made::judged(evidence, &made::lot(ops), no_phantom_serial);
+        (finding.violations, finding.inconclusive.len())
+    }
+
+    #[test]
+    fn an_order_claims_the_serials_that_it_was_shown_with() {
+        let claimed = made::of_case(&opened(3), &made::lot(vec![issue(genuine())]), claims);
+        assert_eq!(claimed, [claim((FIRST_NUMBER, FIRST_NUMBER + 3), 1, 7)]);
+    }
+
+    #[test]
+    fn the_last_serial_of_a_series_is_no_phantom_and_the_next_is_one() {
+        assert_eq!(phantoms(&opened(3), placed_and_issued(genuine())), (0, 0));
+        assert_eq!(phantoms(&opened(2), placed_and_issued(genuine())), (1, 0));
+    }
+
+    #[test]
+    fn a_serial_that_nobody_asked_for_is_a_phantom_only_in_a_whole_history() {
+        for (history_is_cut, lacks_calls, expected) in [(false, false, (1, 0)), (true, false, (0, 1)), (false, true, (0, 1))] {
+            let evidence = Evidence { history_is_cut, lacks_calls, ..opened(3) };
+            assert_eq!(phantoms(&evidence, vec![issue(genuine())]), expected);
+        }
+    }
+
+    #[test]
+    fn codes_may_be_missing_where_a_batch_may_have_had_no_room_and_are_never_wrong() {
+        let (none, wrong) = (CodesSeen::default(), CodesSeen { fold: !genuine().fold, ..genuine() });
+        assert_eq!(phantoms(&opened(3), placed_and_issued(none)), (1, 0));
+        let mut no_room = opened(3);
+        no_room.beyond_the_codes.insert(7);
+        for evidence in [no_room, Evidence { lacks_calls: true, ..opened(3) }] {
+            assert_eq!(phantoms(&evidence, placed_and_issued(none)), (0, 0));
+            assert_eq!(phantoms(&evidence, placed_and_issued(wrong)), (1, 0));
+        }
     }
 }

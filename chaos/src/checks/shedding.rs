@@ -195,11 +195,20 @@ mod tests {
     #[test]
     fn what_a_node_counts_as_shed_is_held_against_it_under_overload_alone() {
         let mut evidence = Evidence::default();
-        evidence.facts.payments_shed = [(1, 0), (2, 5)].into();
+        evidence.facts.payments_shed = [(1, 0), (2, 5), (3, 0)].into();
         for (is_overload, violations) in [(true, 1), (false, 0)] {
             let mut finding = Finding::new("V22", "");
             payments_are_let_in(&evidence, is_overload, &mut finding);
             assert_eq!(finding.violations, violations);
         }
+    }
+
+    #[test]
+    fn only_a_payment_is_overtaken_and_only_at_its_own_node() {
+        let late = |asked| call(1, 2, asked, (1_000, 6_000), Known::NotInTime);
+        let served_by = |node| [order(node, (1_000, 3_000), Known::Executed)];
+        assert_eq!(found(late(Asked::Payment), &served_by(2), true), [[1, 7]]);
+        assert!(found(late(Asked::Payment), &served_by(3), true).is_empty());
+        assert!(found(late(Asked::OtherWrite), &served_by(2), true).is_empty());
     }
 }

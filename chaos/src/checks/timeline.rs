@@ -418,4 +418,12 @@ mod tests {
         assert_eq!(arrivals_end(&Evidence { moments, ..Evidence::default() }), 10);
         assert_eq!(arrivals_end(&Evidence::default()), 0);
     }
+
+    #[test]
+    fn a_pause_without_an_end_is_counted_for_ten_seconds() {
+        let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
+        let evidence = Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
+        let last = Acknowledged { intended_ns: 100, invoked_ns: 100, returned_ns: 100 };
+        assert_eq!(write_pauses(&evidence, &[last]), [10_000 * MS]);
+    }
 }

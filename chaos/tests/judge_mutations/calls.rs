@@ -439,3 +439,18 @@ fn v22_a_surge_in_which_less_is_issued_or_nothing_is_turned_away() {
         None
     });
 }
+
+#[test]
+fn v11_an_order_that_stands_in_the_log_for_another_account_than_was_asked() {
+    flags(&["V11"], |run| {
+        let wanted = answer(run, 500, is_placed).op;
+        for record in &mut run.records {
+            if let Record::Invoke(Invoke { op, request: Request::PlaceOrder { account, .. }, .. }) = record
+                && *op == wanted
+            {
+                *account = "somebody-else".into();
+            }
+        }
+        Some(wanted)
+    });
+}

@@ -433,3 +433,15 @@ fn v18_an_order_whose_time_was_over_long_ago_and_that_keeps_its_stamps() {
         verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
     assert_eq!(broken, ["V18"], "{}", summary(&verdict));
 }
+
+#[test]
+fn v6_sums_that_balance_and_are_not_what_the_log_makes_them() {
+    flags(&["V6"], |run| {
+        let sample = run.records.iter_mut().rev().find_map(|record| match record {
+            Record::Status(sample) => sample.totals.as_mut(),
+            _ => None,
+        });
+        sample.unwrap().orders_cancelled += 1;
+        None
+    });
+}

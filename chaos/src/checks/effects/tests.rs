@@ -1,7 +1,7 @@
 //! What the check of `effects` catches, and what it lets pass.
 
 use super::*;
-use crate::checks::made::{AMOUNT_IDR, at, call, judged, lot, name, pay, place, read, refused, unknown, written};
+use crate::checks::made::{AMOUNT_IDR, ORDER, at, call, judged, lot, name, pay, place, read, refused, unknown, written};
 use crate::evidence::Evidence;
 use crate::history::{Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer};
 use crate::model::{Answer, Reply};
@@ -139,5 +139,15 @@ fn a_forged_notice_is_refused_unread() {
         let mut op = call(1, [10, 20], pay("one"), outcome.clone());
         op.invoke.purpose = Purpose::Forged;
         assert_eq!(refusals_of(op), expected, "{outcome:?}");
+    }
+}
+
+#[test]
+fn low_disks_turn_away_orders_and_what_is_sent_with_them_but_never_money() {
+    let cancel = || Request::CancelOrder { order: ORDER };
+    for (request, batch, expected) in [(place(3), 0, 0), (cancel(), 1, 0), (cancel(), 0, 1), (pay("one"), 1, 1)] {
+        let mut op = call(1, [10, 20], request.clone(), Outcome::NotDone { reason: DISK_LOW.into() });
+        op.invoke.batch = batch;
+        assert_eq!(refusals_of(op), expected, "{request:?} in batch {batch}");
     }
 }

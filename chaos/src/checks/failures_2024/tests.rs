@@ -271,3 +271,35 @@ fn a_verdict_of_an_older_tool_is_read() {
     let old: Failure2024 = serde_json::from_str(old).unwrap();
     assert_eq!((old.state().as_str(), old.finding().checked), ("never", 7));
 }
+
+#[test]
+fn a_payment_that_the_log_refuses_was_not_taken() {
+    let refused = logged(5, pay("one"), Answer::Refused { reason: "PAYMENT_ID_REUSED".into(), differs: vec![] });
+    assert_eq!(counted_with(Vec::new(), vec![refused], records(&[], &[], &[]))[0], (0, 0));
+}
+
+#[test]
+fn a_lost_payment_is_told_by_its_name_and_with_all_its_calls() {
+    let evidence = Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
+    let lot = lot(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
+    let told = of_case(&evidence, &lot, |case| OfOrders::of(case).0[0].shown[0].clone());
+    assert_eq!(told.ops, [1, 2]);
+    assert!(told.text.starts_with("payment midtrans/one was taken"), "{told:?}");
+}
+
+#[test]
+fn faults_just_before_and_after_an_outage_excuse_nothing() {
+    use FaultStage::{Effective, Healed, Injected};
+    let mut evidence = an_outage();
+    evidence.facts.bounds.first_success_ms = 10;
+    for (fault, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
+        for (stage, at_ms) in [(Injected, from_ms), (Effective, from_ms), (Healed, to_ms)] {
+            let (kind, role) = (FaultKind::SlowLeader.name().into(), NodeRole::Leader);
+            evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
+        }
+    }
+    let unanswered = call(1, [120 * MS, 130 * MS], pay("one"), unknown());
+    evidence.moments.resize_with(TRIED_MIN, || Moment::of(&unanswered));
+    let found = unreachable(&evidence, &[], None);
+    assert!(found.violations == 1 && found.shown[0].text.ends_with("payments was accepted"), "{found:?}");
+}

@@ -144,3 +144,15 @@ fn notices_that_the_gateway_did_not_sign_are_accepted_by_nobody() {
         assert_eq!((finding.checked, finding.violations), (1, violations), "{outcome:?}");
     }
 }
+
+#[test]
+fn a_notice_is_looked_for_in_a_whole_log_up_to_its_last_entry() {
+    for (hole, log_index, violations) in [(None, 5, 1), (None, 6, 0), (Some("a gap"), 5, 0)] {
+        let mut evidence = Evidence::default();
+        // It ends at 5, and holds no notice.
+        evidence.log.first_index = 6;
+        evidence.log.hole = hole.map(String::from);
+        let ops = calls(&[(pay("one"), written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }))]);
+        assert_eq!(judged(&evidence, &lot(ops), one_effect_a_notice).violations, violations, "{hole:?} {log_index}");
+    }
+}

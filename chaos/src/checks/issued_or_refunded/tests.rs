@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checks::made::{AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written};
-use crate::history::{Consistency, SettlementSeen};
+use crate::history::{Consistency, PolicySeen, SettlementSeen};
 
 const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
 
@@ -198,5 +198,15 @@ fn an_order_that_was_void_is_void_in_every_replica_that_has_got_so_far() {
         seen.see_call(&mut finding, &void);
         seen.stays_void(&mut finding, (1, &scan(1, applied), &records(&[order(state)], &[], &[])));
         assert_eq!(finding.violations, expected, "{state:?} after {applied}");
+    }
+}
+
+#[test]
+fn a_replica_has_each_version_of_the_policy_once() {
+    let policy = |version| PolicySeen { version, void_refund_percent: 75, void_window_ms: 1, set: Some(at(1)), set_at_ms: 10 };
+    for (versions, violations) in [([1, 2, 3], 0), ([1, 2, 1], 1)] {
+        let replica = Scan { policies: versions.map(policy).to_vec(), ..scan(1, 9) };
+        let evidence = Evidence { scans: [(1, replica)].into_iter().collect(), ..Evidence::default() };
+        assert_eq!(no_policy_twice(&evidence).violations, violations, "{versions:?}");
     }
 }
