@@ -347,9 +347,9 @@ mod tests {
     #[test]
     fn a_fault_that_the_file_has_no_command_for_is_refused_by_name() {
         let without = |commands: [&str; 2]| {
-            commands
-                .iter()
-                .fold(EXAMPLES[0].1.to_owned(), |text, name| text.replacen(&format!("{name} = ["), &format!("# {name} = ["), 1))
+            let mut file: toml::Table = EXAMPLES[0].1.parse().unwrap();
+            file["commands"].as_table_mut().unwrap().retain(|name, _| !commands.contains(&name));
+            file.to_string()
         };
         let refused = |text: &str, scenario: &str| {
             let (scenario, _) = Scenario::load(scenario).unwrap();
