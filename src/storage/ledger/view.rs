@@ -286,7 +286,8 @@ pub(super) fn refunds_due(
         && let Some(key) = cursor.value()
     {
         let record = source.find(key)?.map(|bytes| decode_refund(&bytes)).transpose()?;
-        let due = record.filter(|refund| refund.settled.is_none());
+        // Planted bug 3: a forgotten payment is owed back twice, and the node is not to notice before the drill does.
+        let due = record.filter(|refund| refund.settled.is_none() || planted::is(3));
         found.push(due.ok_or_else(|| corrupt("index of refunds due", "names a refund that is not due"))?);
         cursor.next();
     }
