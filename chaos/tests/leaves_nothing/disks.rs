@@ -1,0 +1,99 @@
+//! A drill that hurts disks is killed: none stays frozen or mounted.
+
+use std::path::Path;
+
+use stampede_chaos::undo::scan;
+
+use crate::TOOL;
+use crate::disks_here::has_disks;
+use crate::drill::{Drill, watchdog_of};
+use crate::waiting::{Moments, until};
+
+/// Every disk there is, hurt all the time.
+const STALLS: &str = r#"
+name = "stalls"
+hypothesis = "the tool is killed in the middle of it"
+
+[cluster]
+nodes = 3
+
+[phases]
+warm_up = "1s"
+faults = "20s"
+settle = "1s"
+
+[traffic]
+like = "ordinary"
+orders = "50/s"
+
+[[faults.random]]
+kind = "stall-disk-follower"
+count = 8
+lasts_min = "1s"
+lasts_max = "1s"
+
+[[faults.random]]
+kind = "power-cut-follower"
+count = 8
+lasts_min = "500ms"
+lasts_max = "500ms"
+"#;
+
+impl Drill {
+    fn of_disks() -> Self {
+        assert!(
+            Path::new(TOOL).with_file_name("stampede").is_file(),
+            "`cargo build --workspace --bins` first, as `make test` does"
+        );
+        Self::start(STALLS, None)
+    }
+}
+
+#[test]
+fn of_a_drill_that_was_killed_nothing_stays() {
+    if !has_disks(TOOL) {
+        return;
+    }
+    let mut drill = Drill::of_disks();
+    drill.until("a disk stood still", Drill::is_frozen);
+    Moments::from_printed_seed().wait(0..500);
+    drill.tool.kill().unwrap();
+    drill.tool.wait().unwrap();
+    // It has looked for a while whether anything more shows itself.
+    until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+    assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
+}
+
+/// The disks are made one after the other, then the nodes are started: each is in the journal before it is there.
+#[test]
+fn of_a_drill_that_was_killed_while_it_was_prepared_nothing_stays() {
+    if !has_disks(TOOL) {
+        return;
+    }
+    let mut moments = Moments::from_printed_seed();
+    for begun in 1..=6 {
+        let mut drill = Drill::of_disks();
+        drill.until("so much had begun", |drill| drill.has_begun(begun));
+        moments.wait(0..10);
+        drill.tool.kill().unwrap();
+        drill.tool.wait().unwrap();
+        until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new(), "{begun}");
+    }
+}
+
+#[test]
+fn of_a_drill_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+    if !has_disks(TOOL) {
+        return;
+    }
+    let mut moments = Moments::from_printed_seed();
+    // While disks are made; and two moments in which others are hurt or not.
+    for after_ms in [0..500, 500..3_500, 3_500..6_000] {
+        let mut drill = Drill::of_disks();
+        drill.until("it had begun", |drill| drill.has_begun(1));
+        moments.wait(after_ms);
+        drill.kill_both();
+        drill.heal();
+    }
+}
