@@ -314,7 +314,11 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
         }
     };
     let seed = arguments.seed.unwrap_or_else(new_seed);
-    let command = format!("stampede-chaos run {} --seed {seed}{named}", arguments.scenario);
+    let call = match &nodes {
+        Nodes::Started(binaries) => binaries.tool_call(),
+        Nodes::Found { .. } => "stampede-chaos".to_owned(),
+    };
+    let command = format!("{call} run {} --seed {seed}{named}", arguments.scenario);
     let live = if !arguments.plain && view::is_there() { Live::Screen } else { Live::Lines };
     let options = Options { scenario, text, seed, out: arguments.out, nodes, live, metrics: arguments.metrics, command };
     let (folder, judgement) = drill(&options, &Interrupt::listen()?)?;

@@ -10,7 +10,7 @@ use std::time::Instant;
 
 use anyhow::ensure;
 
-use crate::cluster::{Binaries, Nodes, PLANTED_BUG_VARIABLE, remove_data};
+use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::drill::drill;
 use crate::interrupt::Interrupt;
 use crate::judge::Judgement;
@@ -187,8 +187,7 @@ fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interr
 /// One quiet run. A run that the tool could not finish is judged as that, not as the system's.
 fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt) -> anyhow::Result<Judgement> {
     let (loaded, text) = Scenario::load(scenario)?;
-    let bug = binaries.planted_bug.map(|number| format!("{PLANTED_BUG_VARIABLE}={number} ")).unwrap_or_default();
-    let command = format!("{bug}stampede-chaos run {scenario} --seed {seed} --node-binary {}", binaries.node.display());
+    let command = binaries.run_command(scenario, seed);
     let nodes = Nodes::Started(binaries.clone());
     let options = run::Options { scenario: loaded, text, seed, out: None, nodes, live: Live::Nothing, metrics: None, command };
     match drill(&options, interrupt) {

@@ -1,5 +1,6 @@
 //! The program that the nodes run: where it is, and what it says of its build.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -26,6 +27,19 @@ impl Binaries {
     #[must_use]
     pub fn sound(node: PathBuf, tool: PathBuf) -> Self {
         Self { node, planted_bug: None, tool }
+    }
+
+    /// The tool as a shell must call it for nodes to have the defect that they have now.
+    #[must_use]
+    pub fn tool_call(&self) -> String {
+        let bug = self.planted_bug.map(|number| number.to_string()).or_else(|| std::env::var(PLANTED_BUG_VARIABLE).ok());
+        bug.map(|bug| format!("{PLANTED_BUG_VARIABLE}={bug} ")).unwrap_or_default() + "stampede-chaos"
+    }
+
+    /// Repeats a run with these nodes. `scenario`: its name or its file.
+    #[must_use]
+    pub fn run_command(&self, scenario: impl Display, seed: u64) -> String {
+        format!("{} run {scenario} --seed {seed} --node-binary {}", self.tool_call(), self.node.display())
     }
 
     /// A call of the node's program.

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 
-use crate::cluster::Binaries;
+use crate::cluster::{Binaries, node_version};
 use crate::doctor;
 use crate::faults::plan::Plan;
 use crate::interrupt::Interrupt;
@@ -55,6 +55,8 @@ pub struct Failed {
     plan: Plan,
     /// Broken in it.
     violated: Vec<String>,
+    /// What its nodes' program said of itself. `None`: an older tool did not ask.
+    build: Option<String>,
 }
 
 impl Failed {
@@ -70,7 +72,20 @@ impl Failed {
         let text = std::fs::read_to_string(run.folder.scenario()).context("reading the run's scenario.toml")?;
         let scenario = Scenario::parse(&text).context("the run's scenario.toml")?;
         let plan = serde_json::from_value(run.facts.plan.clone()).context("the plan in run.json")?;
-        Ok(Self { run: name, seed: run.facts.seed, scenario, plan, violated })
+        Ok(Self {
+            run: name,
+            seed: run.facts.seed,
+            scenario,
+            plan,
+            violated,
+            build: run.facts.versions.get("stampede").cloned(),
+        })
+    }
+
+    /// For people, if the nodes' build is not the run's.
+    fn other_build(&self, now: &str) -> Option<String> {
+        let then = self.build.as_deref().filter(|then| *then != now)?;
+        Some(format!("the nodes' build is not the run's: it was `{then}`, and is `{now}`"))
     }
 }
 
@@ -91,6 +106,11 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
     let (count, violated) = (pieces.len(), failed.violated.join(" "));
     println!("shrinking {}, seed {}: {count} faults, broken: {violated}", failed.run, failed.seed);
     println!("nodes     {}", options.binaries.node.display());
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
+    if let Some(note) = failed.other_build(&runtime.block_on(node_version(&options.binaries))) {
+        println!("note      {note}");
+    }
+    drop(runtime);
     let mut trials = Trials {
         binaries: &options.binaries,
         interrupt,
@@ -107,12 +127,12 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
         trials.of(&pieces.keep(kept), &what)
     });
     lighten(&mut trials);
-    told(failed, &found, trials.tally, &options.binaries.node, &folder.join(FILE))
+    told(failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
 }
 
 /// Of what was broken, what a smaller run must break too: times are broken by noise alone, and say something only by themselves.
 fn subject(violated: &[String]) -> BTreeSet<String> {
-    const OF_TIMES: [&str; 4] = ["V14", "V15", "V22", "unreachable"];
+    const OF_TIMES: [&str; 6] = ["V12", "V14", "V15", "V22", "unknown", "unreachable"];
     let (times, others): (Vec<_>, Vec<_>) = violated.iter().cloned().partition(|id| OF_TIMES.contains(&id.as_str()));
     (if others.is_empty() { times } else { others }).into_iter().collect()
 }
@@ -131,7 +151,7 @@ fn lighten(trials: &mut Trials<'_>) {
     }
 }
 
-fn told(failed: &Failed, found: &Found, tally: Tally, node: &Path, file: &Path) -> anyhow::Result<Exit> {
+fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file: &Path) -> anyhow::Result<Exit> {
     let exit = match tally.stopped {
         Some(Stopped::Interrupted) => Exit::Interrupted,
         Some(Stopped::Residue) => Exit::Residue,
@@ -143,11 +163,14 @@ fn told(failed: &Failed, found: &Found, tally: Tally, node: &Path, file: &Path) 
             return Err(failure);
         }
         println!("nothing to shrink: {} runs, and none broke {} again", tally.runs, failed.violated.join(" or "));
+        if tally.unjudged > 0 {
+            println!("{} of them could not be judged", tally.unjudged);
+        }
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
     let is_minimal = matches!(found, Found::Smallest { is_minimal: true, .. });
-    let again = format!("stampede-chaos run {} --seed {} --node-binary {}", file.display(), failed.seed, node.display());
-    let text = smallest_file(failed, &smallest, is_minimal, &again)?;
+    let again = binaries.run_command(file.display(), failed.seed);
+    let text = smallest_file(failed, &smallest, is_minimal, tally.unjudged, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
     println!("\n{text}");
     println!("runs    {}, of {} candidates", tally.runs, tally.candidates);
@@ -155,7 +178,7 @@ fn told(failed: &Failed, found: &Found, tally: Tally, node: &Path, file: &Path) 
     Ok(exit)
 }
 
-fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, again: &str) -> anyhow::Result<String> {
+fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, unjudged: u32, again: &str) -> anyhow::Result<String> {
     let (run, seed, broken) = (&failed.run, failed.seed, failed.violated.join(" "));
     let (runs, violated) = (smallest.runs, smallest.violated.join(" "));
     let mut text = String::new();
@@ -163,6 +186,9 @@ fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, again: 
     writeln!(text, "# Failed in 1 of {runs} runs: {violated}.")?;
     if !is_minimal {
         writeln!(text, "# The search was cut short: faults may be left that it does not need.")?;
+    }
+    if unjudged > 0 {
+        writeln!(text, "# {unjudged} of the search's runs could not be judged: faults may be left that it does not need.")?;
     }
     writeln!(text, "# Again: {again}")?;
     Ok(text + &as_file(&smallest.scenario)?)
@@ -192,7 +218,25 @@ mod tests {
     fn failed() -> Failed {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = plan::plan(&scenario, 7);
-        Failed { run: "a-run".into(), seed: 7, scenario, plan, violated: vec!["V1".into(), "V11".into()] }
+        Failed {
+            run: "a-run".into(),
+            seed: 7,
+            scenario,
+            plan,
+            violated: vec!["V1".into(), "V11".into()],
+            build: Some("version 1".into()),
+        }
+    }
+
+    fn planted() -> Binaries {
+        Binaries { node: "node".into(), planted_bug: Some(5), tool: "tool".into() }
+    }
+
+    fn file_of(tally: Tally) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(FILE);
+        told(&failed(), &Found::Smallest { kept: vec![1], is_minimal: true }, tally, &planted(), &file).unwrap();
+        std::fs::read_to_string(file).unwrap()
     }
 
     fn seen_to_fail(stopped: Option<Stopped>) -> Tally {
@@ -207,7 +251,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         let found = Found::Smallest { kept: vec![1], is_minimal: true };
-        assert_eq!(told(&failed(), &found, seen_to_fail(None), Path::new("node"), &file).unwrap(), Exit::Held);
+        assert_eq!(told(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(), Exit::Held);
         let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
         assert_eq!((scenario.name.as_str(), scenario.faults.at.len()), ("smoke-smallest", 1));
         assert!(text.contains("# Shrunk from a-run (seed 7), which broke V1 V11."), "{text}");
@@ -223,7 +267,7 @@ mod tests {
             [(Stopped::Budget, Exit::Held), (Stopped::Interrupted, Exit::Interrupted), (Stopped::Residue, Exit::Residue)]
         {
             let file = folder.path().join(format!("{stopped:?}.toml"));
-            assert_eq!(told(&failed(), &found, seen_to_fail(Some(stopped)), Path::new("node"), &file).unwrap(), exit);
+            assert_eq!(told(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file).unwrap(), exit);
             assert!(std::fs::read_to_string(file).unwrap().contains("cut short"));
         }
     }
@@ -232,7 +276,7 @@ mod tests {
     fn what_does_not_fail_again_is_inconclusive_and_a_tool_that_runs_nothing_has_failed() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
-        let of = |tally| told(&failed(), &Found::Nothing, tally, Path::new("node"), &file);
+        let of = |tally| told(&failed(), &Found::Nothing, tally, &planted(), &file);
         let failure = || Some(anyhow!("no node program"));
         let tally = |judged, failure, stopped| Tally { runs: 3, judged, failure, stopped, ..Tally::default() };
         assert_eq!(of(tally(3, None, None)).unwrap(), Exit::Inconclusive);
@@ -240,5 +284,29 @@ mod tests {
         assert_eq!(of(tally(1, None, Some(Stopped::Interrupted))).unwrap(), Exit::Interrupted);
         assert!(of(tally(0, failure(), None)).is_err());
         assert!(!file.exists());
+    }
+
+    #[test]
+    fn the_command_that_repeats_it_names_the_planted_bug() {
+        assert!(file_of(seen_to_fail(None)).contains("# Again: STAMPEDE_PLANTED_BUG=5 stampede-chaos run "));
+    }
+
+    #[test]
+    fn another_build_than_the_runs_is_told() {
+        assert_eq!(failed().other_build("version 1"), None);
+        assert!(failed().other_build("version 2").unwrap().contains("was `version 1`, and is `version 2`"));
+    }
+
+    #[test]
+    fn a_search_with_unjudged_runs_does_not_claim_the_smallest() {
+        assert!(file_of(Tally { unjudged: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be judged"));
+        assert!(!file_of(seen_to_fail(None)).contains("faults may be left"));
+    }
+
+    #[test]
+    fn outcomes_that_were_known_late_are_the_subject_only_by_themselves() {
+        let violated = ["V1", "V12", "unknown"].map(str::to_owned);
+        assert_eq!(subject(&violated), BTreeSet::from(["V1".to_owned()]));
+        assert_eq!(subject(&violated[1..]).len(), 2);
     }
 }

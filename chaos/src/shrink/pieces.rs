@@ -69,6 +69,7 @@ impl Pieces {
         scenario.required.faults = required;
         // Of fewer faults nobody has said what they bring about.
         scenario.provokes.clear();
+        scenario.required.snapshot_installs = 0;
         scenario
     }
 
@@ -171,5 +172,12 @@ mod tests {
         assert_eq!((when.faults.len(), when.faults[0].after), (1, scenario.faults.when[0].faults[1].after));
         assert_eq!(when.faults[0].kind, FaultKind::MuteLeaderToOne);
         assert!(pieces.keep(&[]).faults.when.is_empty());
+    }
+
+    #[test]
+    fn fewer_faults_need_not_bring_a_snapshot_about() {
+        let (mut scenario, _) = Scenario::load("smoke").unwrap();
+        scenario.required.snapshot_installs = 2;
+        assert_eq!(Pieces::of(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs, 0);
     }
 }

@@ -15,7 +15,7 @@ use crate::judge::Judgement;
 use crate::progress::Live;
 use crate::run;
 use crate::scenario::Scenario;
-use crate::verdict::Exit;
+use crate::verdict::{Exit, Verdict};
 
 pub(super) struct Trials<'a> {
     pub(super) binaries: &'a Binaries,
@@ -39,6 +39,8 @@ pub(super) struct Tally {
     /// Of the runs, those that could be judged; why the last other one could not.
     pub(super) judged: u32,
     pub(super) failure: Option<anyhow::Error>,
+    /// Runs that were not judged for what was broken: the search goes on as if they had held.
+    pub(super) unjudged: u32,
     /// The candidate that was last seen to fail: the smallest so far, as the search only goes down.
     pub(super) smallest: Option<Smallest>,
     /// Nothing more is tried, because of this.
@@ -96,6 +98,8 @@ impl Trials<'_> {
     fn ruled(&mut self, scenario: &Scenario, runs: u32, judgement: &Judgement) -> (Trial, String) {
         let violated = || judgement.violated.join(" ");
         self.tally.judged += u32::from(judgement.verdict.is_some());
+        let mut findings = judgement.verdict.iter().flat_map(Verdict::findings);
+        self.tally.unjudged += u32::from(!findings.any(|finding| self.named.contains(&finding.id)));
         match judgement.exit {
             Exit::Violated if judgement.violated.iter().any(|id| self.named.contains(id)) => {
                 let violated = judgement.violated.clone();
@@ -121,8 +125,8 @@ impl Trials<'_> {
         let scenario = Scenario::parse(&text).context("the candidate")?;
         let out = self.folder.join(format!("{:03}-{nth}", self.tally.candidates));
         let file = out.join("scenario.toml");
-        let (seed, node) = (self.seed, self.binaries.node.display());
-        let command = format!("stampede-chaos run {} --seed {seed} --node-binary {node}", file.display());
+        let seed = self.seed;
+        let command = self.binaries.run_command(file.display(), seed);
         let nodes = Nodes::Started(self.binaries.clone());
         let options = run::Options { scenario, text, seed, out: Some(out), nodes, live: Live::Nothing, metrics: None, command };
         let (folder, judgement) = drill(&options, self.interrupt)?;
@@ -185,5 +189,20 @@ mod tests {
             assert_eq!(trials.of(&scenario, "all of it"), Trial::Untried);
             assert_eq!((trials.tally.stopped, trials.tally.runs), (Some(Stopped::Budget), 0));
         }
+    }
+
+    #[test]
+    fn a_run_that_the_tool_or_a_guard_ended_is_counted_as_unjudged() {
+        let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
+        let (scenario, _) = Scenario::load("smoke").unwrap();
+        let mut trials = trials(&binaries, &interrupt, 100);
+        for exit in [Exit::ToolFailed, Exit::Guarded] {
+            trials.ruled(
+                &scenario,
+                1,
+                &Judgement { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None },
+            );
+        }
+        assert_eq!(trials.tally.unjudged, 2);
     }
 }
