@@ -41,11 +41,12 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         Self { metrics, leader_heard, patience, noticed: Mutex::default() }
     }
 
-    /// What was noticed before is over then.
+    /// A mere suspicion is over then. That it was cut off is remembered: behind a link that flaps, the next silence is the same cut,
+    /// and callers would wait for it to be found out anew each time.
     fn hears(&self) -> bool {
         let hears = self.leader_heard.within(self.patience) || hears_a_majority(&self.metrics.borrow_watched(), self.patience);
         if hears {
-            *self.noticed() = None;
+            self.noticed().take_if(|noticed| noticed.last <= noticed.since + self.patience);
         }
         hears
     }

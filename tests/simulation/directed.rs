@@ -230,6 +230,27 @@ fn who_waits_at_a_node_when_it_is_cut_off_is_told_before_the_deadline() {
     }
 }
 
+#[test]
+fn who_is_cut_off_again_soon_after_tells_its_callers_sooner() {
+    let second_wait_after = |joined_for: Duration| {
+        let nothing = |_: &mut Swarm| ();
+        play(1, nothing, move |cluster, shop| async move {
+            let flaps = others(leader_and_term(&cluster).0)[0];
+            let links = from(flaps).union(&towards(flaps)).copied().collect();
+            cluster.cut(&links, Cut::BlackHole);
+            is_turned_away_after(&cluster, flaps).await;
+            cluster.heal(&links);
+            sleep(joined_for).await;
+            assert!(is_served(&shop, flaps, A_WHILE).await, "while it is joined it serves");
+            cluster.cut(&links, Cut::BlackHole);
+            is_turned_away_after(&cluster, flaps).await
+        })
+    };
+    let (soon, later) =
+        (second_wait_after(limits::CALL_DEADLINE_DEFAULT / 2), second_wait_after(limits::CALL_DEADLINE_DEFAULT));
+    assert!(soon < 3 * ELECTION_TIMEOUT_MAX && later > 3 * ELECTION_TIMEOUT_MAX, "{soon:?}, {later:?}");
+}
+
 /// How long a patient read and a patient write wait at a node that has just been cut.
 async fn is_turned_away_after(cluster: &Cluster, node_id: u64) -> Duration {
     const PATIENT: Duration = Duration::from_secs(30);

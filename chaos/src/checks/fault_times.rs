@@ -124,6 +124,7 @@ fn steps(evidence: &Evidence) -> BTreeMap<u32, Steps> {
 
 /// What callers and the cluster showed, each in the order of time.
 struct Felt<'a> {
+    evidence: &'a Evidence,
     /// Ends of calls that were not answered.
     broken_ns: Vec<u64>,
     /// When a term was seen to have a leader.
@@ -134,7 +135,7 @@ struct Felt<'a> {
 }
 
 impl<'a> Felt<'a> {
-    fn of(evidence: &Evidence, writes: &'a [Acknowledged]) -> Self {
+    fn of(evidence: &'a Evidence, writes: &'a [Acknowledged]) -> Self {
         let calls = || evidence.moments.iter().filter(|call| call.ended_ns != u64::MAX);
         let broken = calls().filter(|call| matches!(call.ended, Ended::Unknown | Ended::NotDone));
         let mut broken_ns: Vec<u64> = broken.map(|call| call.ended_ns).collect();
@@ -145,7 +146,7 @@ impl<'a> Felt<'a> {
         let mut led: Vec<(u64, u64)> = leaders.map(|sample| (sample.at_ns, sample.term)).chain(answers).collect();
         led.sort_unstable();
         let quick_ns = recovery::quick_ns(evidence, writes);
-        Self { broken_ns, led, writes, quick_ns }
+        Self { evidence, broken_ns, led, writes, quick_ns }
     }
 
     fn fill(&self, times: &mut FaultTimes, fired_ns: u64, until_ns: u64, term: u64, healthy_ns: Option<u64>) {
@@ -175,7 +176,7 @@ impl<'a> Felt<'a> {
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));
         let mut start_ns = healthy_ns;
         while start_ns <= last_ns {
-            if recovery::p99_of_window(self.writes, fired_ns, start_ns).is_some_and(|p99_ns| p99_ns <= quick_ns) {
+            if recovery::is_quick(self.evidence, self.writes, fired_ns, start_ns, quick_ns) == Some(true) {
                 return Some(start_ns);
             }
             start_ns += STEP_NS;

@@ -11,6 +11,7 @@ use crate::evidence::Moment;
 use crate::figures::percentile;
 use crate::history::{Bounds, FaultStage, Purpose};
 use crate::limits;
+use crate::scenario::{FaultKind, Hurt};
 
 /// Width of a latency window.
 pub(super) const WINDOW_NS: u64 = 1_000 * MS;
@@ -39,7 +40,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
-            && let Some(is_quick) = quick_again(writes, window, healthy_ns, bounds.p99_recovery_ms.saturating_mul(MS), quick_ns)
+            && let Some(is_quick) = quick_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
         {
             latencies += 1;
             if !is_quick {
@@ -120,20 +121,49 @@ fn quick(baseline_ns: u64, bounds: &Bounds) -> u64 {
 
 /// Whether the writes that were sent after the fault fired were quick again within the bound. `None`: the rate is too low to say,
 /// or nothing succeeded, which [`first_success`] says.
-fn quick_again(writes: &[Acknowledged], window: &Window, healthy_ns: u64, bound_ns: u64, quick_ns: u64) -> Option<bool> {
-    let mut seen = None;
-    for start_ns in (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX)) {
-        let Some(p99_ns) = p99_of_window(writes, window.fired_ns, start_ns) else { continue };
-        if p99_ns <= quick_ns {
-            return Some(true);
-        }
-        seen = Some(false);
-    }
-    seen
+fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
+    let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
+    let seconds = (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
+    seconds.filter_map(|start_ns| is_quick(evidence, writes, fired_ns, start_ns, quick_ns)).max()
 }
 
-/// Of the second from `start_ns` on. `None` if there are too few to say.
-pub(super) fn p99_of_window(writes: &[Acknowledged], fired_ns: u64, start_ns: u64) -> Option<u64> {
+/// Of the second from `start_ns` on, by what was answered in it and by what was sent in it: who is kept waiting is among no answers
+/// yet. `None` if there are too few answers to say.
+pub(super) fn is_quick(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    fired_ns: u64,
+    start_ns: u64,
+    quick_ns: u64,
+) -> Option<bool> {
+    let answered_ns = p99_of_window(writes, fired_ns, start_ns)?;
+    Some(answered_ns <= quick_ns && p99_of_waits(evidence, start_ns).is_none_or(|waited_ns| waited_ns <= quick_ns))
+}
+
+/// How long the writes that were sent in the second from `start_ns` on waited for any answer, at nodes that could give one.
+fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
+    let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
+    let sent = evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
+    let to_running = sent.filter(|call| call.is_write() && !is_kept_from_answering(evidence, call));
+    p99(to_running.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
+}
+
+/// When the call was sent, its node was paused, or had no processor, memory or descriptor for it: it cannot even send it elsewhere.
+fn is_kept_from_answering(evidence: &Evidence, call: &Moment) -> bool {
+    let before = |stage| {
+        evidence
+            .faults
+            .iter()
+            .filter(move |event| (event.node, event.stage) == (call.node, stage) && event.at_ns <= call.invoked_ns)
+    };
+    let open =
+        before(FaultStage::Injected).filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
+    open.filter_map(|fired| FaultKind::named(&fired.kind))
+        .any(|kind| matches!(kind.hurt(), Hurt::Pauses | Hurt::LimitsCpu | Hurt::LimitsMemory | Hurt::LimitsDescriptors))
+}
+
+/// Of what was answered in the second from `start_ns` on. `None` if there are too few to say.
+fn p99_of_window(writes: &[Acknowledged], fired_ns: u64, start_ns: u64) -> Option<u64> {
     let from = writes.partition_point(|write| write.returned_ns < start_ns);
     let to = writes.partition_point(|write| write.returned_ns < start_ns + WINDOW_NS);
     // What was sent before, the fault did not touch: its answer was on its way.
@@ -178,19 +208,11 @@ mod tests {
     #[test]
     fn quick_answers_to_what_was_sent_before_the_fault_are_no_recovery() {
         let fired_ns = 1_000 * MS;
-        let window = Window {
-            fault: 1,
-            kind: "kill-leader".into(),
-            fired_ns,
-            healthy_ns: Some(fired_ns),
-            undone_ns: fired_ns,
-            on_leader: true,
-            targets: 1,
-        };
+        let evidence = killed(0, |_| u64::MAX);
         let before = vec![written(998, 1_001); WINDOW_WRITES_MIN];
         let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
         let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
-        let back = |writes: &[&[Acknowledged]]| quick_again(&writes.concat(), &window, fired_ns, 3_000 * MS, 250 * MS);
+        let back = |writes: &[&[Acknowledged]]| quick_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS);
         assert_eq!(back(&[&before, &slow]), Some(false));
         assert_eq!(back(&[&before, &quick, &slow]), Some(true));
         assert_eq!(back(&[&before]), None, "nothing that was sent after the fault was answered");
@@ -269,6 +291,44 @@ mod tests {
         let mut by_factor = killed(LONG_MS, |sent_ms| sent_ms + 51);
         by_factor.facts.bounds.p99_factor = 11.0;
         assert_eq!(judged(&by_factor), (2, 0, 0), "eleven times what it was before");
+    }
+
+    /// Every tenth who comes after the fault waits at node 1 until the bound is long over.
+    fn some_are_kept_waiting(kind: &str) -> Evidence {
+        let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + if sent_ms % 100 == 0 { 5_000 } else { 5 });
+        evidence.moments.iter_mut().for_each(|call| call.node = if call.invoked_ns % (100 * MS) == 0 { 1 } else { 2 });
+        evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
+        evidence
+    }
+
+    #[test]
+    fn quick_answers_to_most_are_no_recovery_while_the_others_are_kept_waiting() {
+        let mut evidence = some_are_kept_waiting("isolate-leader");
+        assert_eq!(judged(&evidence), (2, 1, 0));
+        evidence.moments.iter_mut().filter(|call| call.node == 1).for_each(|call| call.asked = crate::evidence::Asked::Read);
+        assert_eq!(judged(&evidence), (2, 0, 0), "it is a bound of writes");
+    }
+
+    #[test]
+    fn a_paused_node_is_not_blamed_for_who_waits_there_until_it_is_resumed() {
+        let mut evidence = some_are_kept_waiting("pause-leader");
+        assert_eq!(judged(&evidence), (2, 0, 0));
+        let resumed = FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
+        evidence.faults.push(resumed);
+        assert_eq!(judged(&evidence), (2, 1, 0));
+        let mut another = some_are_kept_waiting("pause-leader");
+        another.faults.iter_mut().for_each(|event| event.node = 3);
+        assert_eq!(judged(&another), (2, 1, 0));
+    }
+
+    #[test]
+    fn a_second_has_the_waits_of_those_who_came_in_it() {
+        let two_wait_from = |first_ms: u64| {
+            let evidence =
+                killed(LONG_MS, move |sent_ms| sent_ms + if (first_ms..first_ms + 20).contains(&sent_ms) { 900 } else { 5 });
+            p99_of_waits(&evidence, 2_000 * MS) == Some(900 * MS)
+        };
+        assert_eq!([1_980, 2_000, 2_980, 2_990].map(two_wait_from), [false, true, true, false]);
     }
 
     #[test]
