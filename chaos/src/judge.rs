@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use crate::checks::Violation;
 use crate::checks::overload::Goodput;
-use crate::history::RunFolder;
+use crate::checks::{Evidence, Violation, damage};
+use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
 use crate::recheck;
 use crate::run::{Aftermath, Ended};
 use crate::verdict::{Exit, Pause, Verdict};
@@ -30,12 +30,33 @@ pub struct Judgement {
 pub fn judge(folder: &RunFolder, ended: &Ended) -> anyhow::Result<Judgement> {
     let (exit, reason) = match ended {
         Ended::Complete(aftermath) => return judge_complete(folder, aftermath),
-        Ended::Guard(reason) => (Exit::Guarded, reason.clone()),
+        Ended::Guard(reason) => match broken_before_guard(folder, reason) {
+            Some(verdict) => return Ok(of_verdict(folder, verdict)),
+            None => (Exit::Guarded, reason.clone()),
+        },
         Ended::Interrupted => (Exit::Interrupted, "interrupted".to_owned()),
         Ended::LeftBehind(left) => (Exit::Residue, left.join("; ")),
     };
     let folder = Some(folder.root().to_owned());
     Ok(Judgement { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
+}
+
+/// Nodes that all refuse their data trip a guard, which must not hide why. `None`: nothing is proved, or it cannot be judged.
+fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
+    let mut evidence = Evidence::default();
+    for record in HistoryReader::open(&folder.history()).ok()?.map_while(Result::ok) {
+        match record {
+            Record::Fault(event) => evidence.faults.push(event),
+            Record::Process(event) => evidence.processes.push(event),
+            _ => {}
+        }
+    }
+    if damage::proved_by_exits(&evidence).violations == 0 {
+        return None;
+    }
+    let facts = RunFacts { stopped_by: Some(guard.to_owned()), ..RunFacts::read(folder).ok()? };
+    facts.write(folder).ok()?;
+    recheck::recheck(folder).ok().filter(|verdict| verdict.exit() == Exit::Violated)
 }
 
 fn judge_complete(folder: &RunFolder, aftermath: &Aftermath) -> anyhow::Result<Judgement> {

@@ -4,8 +4,8 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
-use crate::checks::{OfLots, Replay, check_all, timeline};
-use crate::evidence::{Evidence, Pointed, Scratch};
+use crate::checks::{OfLots, Replay, check_all, damage, timeline};
+use crate::evidence::{Evidence, Pointed, Scratch, beside};
 use crate::history::RunFolder;
 use crate::report;
 use crate::serial_code::SerialCodes;
@@ -42,9 +42,15 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     evidence.moments = moments;
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
-    let findings = check_all(&evidence, &replay, watched, &writes, &mut of_lots);
+    // To remove gigabytes of files takes as long.
+    let (findings, ()) = beside(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(parts));
     let judging_ms = JudgingMs { reading, replaying, lots, whole: lap.ms() };
-    let verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
+    let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
+    if let Some(guard) = &evidence.facts.stopped_by {
+        let mut finding = damage::proved_by_exits(&evidence);
+        finding.unsure(format!("nothing else was judged, for a guard stopped the run: {guard}"));
+        verdict.rest_on(finding);
+    }
     std::fs::write(folder.verdict(), serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?)?;
     std::fs::write(folder.junit(), report::junit::render(&verdict)?)?;
     let pointed = Pointed::read(folder, &evidence.log, &verdict.findings())?;

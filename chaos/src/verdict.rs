@@ -256,6 +256,13 @@ impl Verdict {
         }
     }
 
+    /// Takes back all that was found, for this one finding.
+    pub fn rest_on(&mut self, finding: Finding) {
+        self.invariants = vec![finding];
+        self.failures_2024.clear();
+        self.verdict = judge(&self.invariants);
+    }
+
     #[must_use]
     pub fn exit(&self) -> Exit {
         self.verdict.exit()

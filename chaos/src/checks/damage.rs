@@ -4,18 +4,22 @@
 //! A node that finds its data damaged ends with an exit code of its own. Until it has read what is damaged it takes part as before, so it
 //! must have what it had: who votes by a shorter log, or has forgotten its vote, votes with damaged data. What it answered is held to
 //! everything else that is judged here: V2, V11 and V13 would name it. A node that is started with what is another's ends, too, with
-//! the code for that.
+//! the code for that; and so does one whose disk fails.
 
 use std::ops::RangeInclusive;
 
 use super::timeline::MS;
 use super::{Evidence, Finding, raft};
-use crate::history::{FaultStage, ProcessStep, StatusSample};
+use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultKind, Hurt};
 
 /// The protocol's own exit codes (`cluster-config/README.md`): what is on the disk is damaged, or does not fit together.
 const CORRUPT: i32 = 21;
 const UNUSABLE: i32 = 22;
+/// Reading, writing or syncing the disk failed.
+const STORAGE_IO: i32 = 20;
+/// What was under way when a write failed is over after so long.
+const UNDER_WAY_NS: u64 = 3_000 * MS;
 /// Somebody killed it.
 const SIGKILL: i32 = 9;
 /// What a node knew to be committed so long before it was killed is in its log: a follower hears that from the leader, and may be told
@@ -65,7 +69,70 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
         }
     }
     damaged.iter().for_each(|damage| has_what_it_had(evidence, damage, &mut finding));
+    for failed in times_of(evidence, Hurt::FailsDisks) {
+        ends_for_its_disk(evidence, &failed, &mut finding);
+        applies_no_more(evidence, &failed, &mut finding);
+    }
+    for full in times_of(evidence, Hurt::FillsDisks) {
+        ends_for_its_disk(evidence, &full, &mut finding);
+    }
     finding
+}
+
+/// Of a run that was stopped: what nodes said by their own exit codes. The tool's teardown kills, and takes away the backup that a
+/// node was wrongly started on: neither end counts.
+#[must_use]
+pub fn proved_by_exits(evidence: &Evidence) -> Finding {
+    let mistaken = times_of(evidence, Hurt::StartsWrongly);
+    let counts = |event: &ProcessEvent| {
+        let is_cut_short =
+            |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
+        !matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. }) && !mistaken.iter().any(is_cut_short)
+    };
+    let mut processes = evidence.processes.clone();
+    processes.retain(counts);
+    damage_is_told(&Evidence { faults: evidence.faults.clone(), processes, ..Evidence::default() })
+}
+
+/// The end of the process that the fault hit; or the start of the next, if it ended before the fault was written down.
+fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &Damaged) -> Option<&'a ProcessEvent> {
+    evidence
+        .processes
+        .iter()
+        .find(|event| event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
+}
+
+fn ends_for_its_disk(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+    let (number, node, _) = hit;
+    let Some(ProcessStep::Exited { code: Some(code), .. }) = end_of_process(evidence, hit).map(|event| event.step) else {
+        return;
+    };
+    // A signal or a clean stop may be somebody else's doing; a refusal of its data is told already.
+    if !matches!(code, 0 | STORAGE_IO | CORRUPT | UNUSABLE) {
+        finding.violated(&[], None, || {
+            format!("fault {number}: node {node} could not write to its disk and ended with exit code {code}, not {STORAGE_IO}")
+        });
+    }
+}
+
+/// It applied what came into its log after the disk had failed, and did so again well after that. Once proves nothing: a node that
+/// was idle or held up learns of the failure by that very write.
+fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+    let (number, node, times) = hit;
+    let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
+    let goes_on_after = |at_ns: u64| {
+        let then = at_ns.saturating_add(UNDER_WAY_NS)..end_ns;
+        let mut samples = evidence.statuses.iter().filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
+        let first = samples.next()?;
+        let had = first.last_log_index.max(first.applied_index);
+        samples.find(|sample| sample.applied_index > had).map(|sample| (sample.at_ns, sample.applied_index))
+    };
+    if let Some((_, index)) = goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns)) {
+        finding.checked += 1;
+        finding.violated(&[], Some(index), || {
+            format!("fault {number}: node {node} went on applying new entries, up to {index}, long after its disk had failed")
+        });
+    }
 }
 
 fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding: &mut Finding) {
@@ -114,7 +181,7 @@ fn times_of(evidence: &Evidence, hurt: Hurt) -> Vec<Damaged> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, NodeRole, ProcessEvent};
+    use crate::history::{FaultEvent, NodeRole};
 
     fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
         FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Follower, term: 1 }
@@ -196,5 +263,59 @@ mod tests {
         ] {
             assert_eq!(judge(node, at_ns, code, signal), expected, "{node} {at_ns} {code:?} {signal:?}");
         }
+    }
+
+    #[test]
+    fn the_teardown_of_a_stopped_run_proves_nothing() {
+        for (kind, code, signal, violations) in [
+            ("wrong-id-follower", None, Some(SIGKILL), 0),
+            ("old-disk-follower", Some(STORAGE_IO), None, 0),
+            ("kill-follower", Some(CORRUPT), None, 1),
+        ] {
+            let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
+            assert_eq!(
+                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                violations,
+                "{kind}"
+            );
+        }
+    }
+
+    #[test]
+    fn who_ends_on_a_failed_or_full_disk_ends_with_the_code_for_that() {
+        for kind in ["fail-disk-follower", "fill-disk-follower"] {
+            for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
+                let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+                let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal: None } }];
+                let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
+                assert_eq!(finding.violations, violations, "{kind} {code:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn nobody_goes_on_applying_long_after_its_disk_failed() {
+        const SECOND: u64 = 1_000 * MS;
+        let broken = |kind: &str, applies_until_s: u64, restart_s: u64| {
+            let says = |at_s: u64| {
+                let index = at_s.min(applies_until_s);
+                StatusSample {
+                    at_ns: at_s * SECOND,
+                    node: 2,
+                    last_log_index: index,
+                    applied_index: index,
+                    ..StatusSample::default()
+                }
+            };
+            let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
+            let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
+            damage_is_told(&Evidence { faults, processes, statuses: (0..10).map(says).collect(), ..Evidence::default() })
+                .violations
+        };
+        assert_eq!(broken("fail-disk-follower", 10, 11), 1);
+        assert_eq!(broken("fail-disk-follower", 5, 11), 0, "it may have been under way");
+        assert_eq!(broken("fail-disk-follower", 10, 2), 0, "another process, on a disk that works");
+        assert_eq!(broken("fill-disk-follower", 10, 11), 0, "it lives on what it took before");
     }
 }

@@ -122,8 +122,9 @@ impl OfLots {
                 let lot = Lot::read(&parts.pieces, number)?;
                 let of_lot = Self::of(&Case::new(evidence, &reach, codes, &lot));
                 judged.lock().expect(NOBODY_PANICS).push((number, of_lot));
+                let of_ops: Vec<_> = lot.ops.iter().map(|op| (op.nth, Moment::of(op))).collect();
                 let mut moments = moments.lock().expect(NOBODY_PANICS);
-                lot.ops.iter().for_each(|op| moments[op.nth as usize] = Some(Moment::of(op)));
+                of_ops.into_iter().for_each(|(nth, moment)| moments[nth as usize] = Some(moment));
             }
         };
         let workers = std::thread::available_parallelism().map_or(1, usize::from).min(LOTS_AT_ONCE);

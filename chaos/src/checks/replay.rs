@@ -17,7 +17,7 @@ use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use crate::serial_code::SerialCodes;
 
 /// Entries that are read ahead at once: each may hold a thousand commands.
-const ENTRIES_AT_ONCE: usize = 32;
+const ENTRIES_AT_ONCE: usize = 8;
 /// Entries that wait to be handed out: the model goes on meanwhile.
 const HANDED_MAX: usize = 256;
 /// Records of the model that are handed out at once.
@@ -67,7 +67,7 @@ impl Replay {
         scratch: &Scratch,
         events: &Path,
     ) -> io::Result<(Self, Finding)> {
-        let commands = Sorter::create(scratch, "commands", parts.lots)?;
+        let commands = Sorter::create(scratch, parts.lots)?;
         let Parts { links, reads, pieces, .. } = parts;
         let links: &Links = links;
         let (handed, taken) = sync_channel(HANDED_MAX);

@@ -3,8 +3,8 @@
 use std::sync::mpsc::sync_channel;
 use std::thread::Scope;
 
-/// Hand-overs that wait.
-const WAITING_MAX: usize = 4;
+/// Hand-overs that wait: work for longer than a time slice, for there are more threads than two cores.
+const WAITING_MAX: usize = 32;
 
 /// `items` in their order, handed over `at_once` at a time.
 pub fn ahead<'scope, T: Send + 'scope>(
@@ -15,7 +15,8 @@ pub fn ahead<'scope, T: Send + 'scope>(
     let (hand, taken) = sync_channel(WAITING_MAX);
     scope.spawn(move || {
         loop {
-            let some: Vec<T> = items.by_ref().take(at_once).collect();
+            let mut some = Vec::with_capacity(at_once);
+            some.extend(items.by_ref().take(at_once));
             // Whoever takes them may want no more.
             if some.is_empty() || hand.send(some).is_err() {
                 return;

@@ -37,7 +37,7 @@ pub(super) struct Calls<'a> {
     /// By the number of an op, which call it is.
     nth_of: Vec<u32>,
     /// By call, its lot.
-    lot_of: Vec<u8>,
+    lot_of: Vec<u16>,
     /// Issues that were answered in batches: batch, call, stamps.
     batched: Vec<(u64, u32, u32)>,
 }
@@ -156,8 +156,8 @@ impl<'a> Calls<'a> {
     }
 
     fn close(&mut self, op: Op) -> io::Result<()> {
-        let lot = self.links.of_request(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
-        self.lot_of[op.nth as usize] = u8::try_from(lot).expect("fewer lots than a byte has values");
+        let lot = self.links.of_call(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
+        self.lot_of[op.nth as usize] = u16::try_from(lot).expect("lots are bounded");
         if op.invoke.purpose == Purpose::FreshWrite
             && let Some(answer) = op.known().filter(|answer| is_acknowledged(&answer.outcome))
         {

@@ -52,6 +52,12 @@ impl Links {
         }
     }
 
+    /// As [`Self::of_request`], of one that is in the history: these made the links, so that its payment need not be looked up.
+    #[must_use]
+    pub fn of_call(&self, request: &Request) -> Option<usize> {
+        if let Request::RecordPayment { order, .. } = request { Some(self.of_order(*order)) } else { self.of_request(request) }
+    }
+
     /// `None`: it is about no order that it names.
     #[must_use]
     pub fn of_request(&self, request: &Request) -> Option<usize> {

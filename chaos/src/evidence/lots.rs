@@ -11,12 +11,12 @@ use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct}
 use crate::history::{OrderId, OrderSeen, PaymentName, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
 use crate::model::{Order, Payment, Refund, Reply};
 
-/// Bytes of a history that make a lot: two lots at once, with all that is derived of them, are a small part of the memory.
-const HISTORY_BYTES: u64 = 24 << 20;
+/// Bytes of a history that make a lot: with all that is derived of it, it fits into a processor's cache, where a dozen checks find it.
+const HISTORY_BYTES: u64 = 1 << 20;
 /// However many processors there are.
 pub const LOTS_AT_ONCE: usize = 2;
-/// A lot's number is kept in a byte.
-const LOTS_MAX: u64 = 250;
+/// Each has a chunk in memory while they are sorted.
+const LOTS_MAX: u64 = 4_096;
 /// So that a small run, too, is judged in lots: there is one way to judge.
 const LOTS_MIN: u64 = 3;
 
@@ -123,7 +123,7 @@ pub struct Lot {
 }
 
 impl Lot {
-    /// From what the parts of the judge sorted, each into files of its own.
+    /// From what the parts of the judge sorted, each into a file of its own.
     ///
     /// # Errors
     /// A file cannot be read.

@@ -93,8 +93,8 @@ impl Evidence {
         let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
         let lots = lots::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
-        let mut calls = Sorter::create(scratch, "calls", lots)?;
-        let mut scanned = Sorter::create(scratch, "scans", lots)?;
+        let mut calls = Sorter::create(scratch, lots)?;
+        let mut scanned = Sorter::create(scratch, lots)?;
         let (links, log) =
             beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
         evidence.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
@@ -125,7 +125,7 @@ impl Evidence {
 }
 
 /// Does the one here and the other on a thread of its own.
-fn beside<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
+pub(crate) fn beside<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
     std::thread::scope(|scope| {
         let there = scope.spawn(there);
         (here(), there.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))

@@ -7,7 +7,7 @@ use super::spill::{Scratch, Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, coded_struct};
 use crate::history::{Read, Request};
 
-/// So many parts of the log, each with its own file; the last has what is beyond.
+/// So many parts of the log, each with its own bucket; the last has what is beyond.
 const SHELVES: u64 = 192;
 /// Log indexes of a shelf, at least: narrower ones would have next to nothing.
 const WIDTH_MIN: u64 = 4_096;
@@ -36,11 +36,11 @@ impl Shelves {
     /// For reads up to the log's `last_index`, the same part of the log on each shelf: one at a time is in memory.
     ///
     /// # Errors
-    /// The files cannot be made.
+    /// The file cannot be made.
     pub fn create(scratch: &Scratch, last_index: u64) -> io::Result<Self> {
-        let files = usize::try_from(SHELVES).expect("few");
+        let shelves = usize::try_from(SHELVES).expect("few");
         let width = (last_index / SHELVES + 1).max(WIDTH_MIN);
-        Ok(Self { sorter: Sorter::create(scratch, "reads", files)?, width })
+        Ok(Self { sorter: Sorter::create(scratch, shelves)?, width })
     }
 
     pub(super) fn put(&mut self, op: &Op, read: &Read) -> io::Result<()> {
@@ -54,18 +54,18 @@ impl Shelves {
     }
 
     /// # Errors
-    /// The files cannot be written.
+    /// The file cannot be written.
     pub fn finish(self) -> io::Result<Reads> {
-        Ok(Reads { files: self.sorter.finish()?, width: self.width, next_file: 0, sorted: Vec::new() })
+        Ok(Reads { shelves: self.sorter.finish()?, width: self.width, next_shelf: 0, sorted: Vec::new() })
     }
 }
 
 /// Hands the reads out, lowest index first.
 pub struct Reads {
-    files: Sorted<ReadAt>,
+    shelves: Sorted<ReadAt>,
     width: u64,
-    next_file: u64,
-    /// Of the last file that was read, the highest index first.
+    next_shelf: u64,
+    /// Of the last shelf that was read, the highest index first.
     sorted: Vec<ReadAt>,
 }
 
@@ -73,9 +73,9 @@ impl Reads {
     /// The next one of an index below `index`.
     ///
     /// # Errors
-    /// A file cannot be read.
+    /// The file cannot be read.
     pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_file < SHELVES && self.next_file * self.width < index {
+        while self.sorted.is_empty() && self.next_shelf < SHELVES && self.next_shelf * self.width < index {
             self.open_next()?;
         }
         Ok(self.sorted.pop_if(|read| read.index < index))
@@ -84,19 +84,19 @@ impl Reads {
     /// The next one, whatever its index.
     ///
     /// # Errors
-    /// A file cannot be read.
+    /// The file cannot be read.
     pub fn next_of_all(&mut self) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_file < SHELVES {
+        while self.sorted.is_empty() && self.next_shelf < SHELVES {
             self.open_next()?;
         }
         Ok(self.sorted.pop())
     }
 
     fn open_next(&mut self) -> io::Result<()> {
-        let file = usize::try_from(self.next_file).expect("few");
-        self.files.read(file, |read| self.sorted.push(read))?;
+        let shelf = usize::try_from(self.next_shelf).expect("few");
+        self.shelves.read(shelf, |read| self.sorted.push(read))?;
         self.sorted.sort_unstable_by_key(|read| std::cmp::Reverse((read.index, read.op)));
-        self.next_file += 1;
+        self.next_shelf += 1;
         Ok(())
     }
 }

@@ -33,6 +33,7 @@ impl Coded for u64 {
         out.push(rest.to_le_bytes()[0]);
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let (bytes, mut value) = (*input, 0);
         for (at, &byte) in bytes.iter().enumerate().take(INTEGER_BYTES_MAX) {
@@ -57,6 +58,7 @@ impl Coded for u8 {
         out.push(*self);
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let (&byte, rest) = input.split_first().ok_or(Malformed("a byte"))?;
         *input = rest;
@@ -71,6 +73,7 @@ macro_rules! coded_unsigned {
                 u64::from(*self).put(out);
             }
 
+            #[inline]
             fn get(input: &mut &[u8]) -> Decoded<Self> {
                 Self::try_from(u64::get(input)?).map_err(|_| Malformed("a smaller integer"))
             }
@@ -85,6 +88,7 @@ impl Coded for i64 {
         ((self << 1) ^ (self >> 63)).cast_unsigned().put(out);
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let zigzag = u64::get(input)?;
         Ok((zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed())
@@ -96,6 +100,7 @@ impl Coded for i32 {
         i64::from(*self).put(out);
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         Self::try_from(i64::get(input)?).map_err(|_| Malformed("a smaller integer"))
     }
@@ -106,6 +111,7 @@ impl Coded for bool {
         out.push(u8::from(*self));
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         match u8::get(input)? {
             0 => Ok(false),
@@ -120,6 +126,7 @@ impl<const N: usize> Coded for [u8; N] {
         out.extend_from_slice(self);
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let (bytes, rest) = input.split_first_chunk().ok_or(Malformed("more bytes"))?;
         *input = rest;
@@ -133,6 +140,7 @@ impl Coded for Text {
         out.extend_from_slice(self.as_bytes());
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let length = usize::try_from(u64::get(input)?).map_err(|_| Malformed("a text"))?;
         let (bytes, rest) = input.split_at_checked(length).ok_or(Malformed("a text"))?;
@@ -149,6 +157,7 @@ impl<T: Coded> Coded for Option<T> {
         }
     }
 
+    #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         if bool::get(input)? { T::get(input).map(Some) } else { Ok(None) }
     }
@@ -176,7 +185,11 @@ impl<T: Coded, const N: usize> Coded for SmallVec<[T; N]> {
     }
 
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        (0..u64::get(input)?).map(|_| T::get(input)).collect()
+        let mut values = Self::new();
+        for _ in 0..u64::get(input)? {
+            values.push(T::get(input)?);
+        }
+        Ok(values)
     }
 }
 

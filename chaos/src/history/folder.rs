@@ -153,6 +153,9 @@ pub struct RunFacts {
     /// What the tool exited with, in the end. Absent while it runs, and for ever if it was killed or failed.
     #[serde(default)]
     pub exit: Option<u8>,
+    /// The guard that stopped a run whose nodes had broken V19 by how they ended: nothing else of it is judged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped_by: Option<String>,
     /// Prints this run again.
     #[serde(default)]
     pub command: String,

@@ -146,6 +146,7 @@ fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: Stri
         problems: Vec::new(),
         started_at_ms: epoch_ms,
         exit: None,
+        stopped_by: None,
         command: options.command.clone(),
         versions: [("stampede-chaos".to_owned(), tool_version), ("stampede".to_owned(), node_version)].into(),
         plan: json!({

@@ -49,7 +49,7 @@ pub struct Options {
     pub command: String,
 }
 
-/// How the tool's part ended. Only [`Ended::Complete`] is worth judging.
+/// How the tool's part ended. Only [`Ended::Complete`] is judged in full.
 #[derive(Debug)]
 pub enum Ended {
     /// Every phase was gone through.
@@ -153,6 +153,9 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
     let ended = ended.and_then(|ended| {
         if matches!(ended, Ended::Complete(_)) {
             writer.finish().context("closing the history")?;
+        } else if matches!(ended, Ended::Guard(_)) {
+            // The guard may have tripped for a full disk: what was written is judged, and the rest proves nothing.
+            let _unwritten = writer.finish();
         }
         Ok(ended)
     });

@@ -108,7 +108,7 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of a u32, checked to be within it")]
 fn floor(value: f64) -> u32 {
-    debug_assert!((0.0..=f64::from(u32::MAX)).contains(&value));
+    assert!((0.0..=f64::from(u32::MAX)).contains(&value));
     value as u32
 }
 

@@ -1,5 +1,8 @@
 //! What the nodes are to each other: V13, V16, V19 to V21, and the figures of the verdict.
 
+use stampede_chaos::judge::judge;
+use stampede_chaos::run::Ended;
+
 use super::*;
 
 #[test]
@@ -256,6 +259,31 @@ fn v19_a_node_that_refuses_what_nobody_damaged() {
         ends_with(run, 21);
         None
     });
+}
+
+#[test]
+fn v19_outranks_a_guard_only_where_an_exit_proves_it_and_the_run_can_be_judged() {
+    for (refuses, has_key, exit) in [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)] {
+        let mut run = clean(SEED, ORDERS, PER_ROUND);
+        if refuses {
+            ends_with(&mut run, 21);
+        }
+        if !has_key {
+            run.facts.serial_key.clear();
+        }
+        run.scans.clear();
+        run.records.retain(|record| !matches!(record, Record::Phase { phase: Phase::End, .. }));
+        let root = tempfile::tempdir().unwrap();
+        let folder = run.write(&root.path().join("run"));
+        std::fs::remove_file(folder.log()).unwrap();
+        std::fs::remove_file(folder.events()).unwrap();
+        let judgement = judge(&folder, &Ended::Guard("guards.no_contact".into())).unwrap();
+        assert_eq!((judgement.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
+        if exit == Exit::Violated {
+            assert_eq!(judgement.violated, ["V19"]);
+            assert_eq!(recheck(&folder).unwrap().findings().len(), 1, "nor is more judged later");
+        }
+    }
 }
 
 #[test]

@@ -541,6 +541,7 @@ fn facts(seed: u64) -> RunFacts {
         started_at_ms: 1_700_000_000_000,
         exit: None,
         command: String::new(),
+        stopped_by: None,
         versions: BTreeMap::new(),
         plan: serde_json::Value::Null,
     }
