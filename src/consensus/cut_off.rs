@@ -29,6 +29,8 @@ pub(super) struct CutOff<RT: AsyncRuntime> {
 struct Noticed<RT: AsyncRuntime> {
     since: InstantOf<TypeConfig<RT>>,
     last: InstantOf<TypeConfig<RT>>,
+    /// When it began.
+    term: u64,
 }
 
 impl<RT: AsyncRuntime> CutOff<RT> {
@@ -41,12 +43,18 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         Self { metrics, leader_heard, patience, noticed: Mutex::default() }
     }
 
-    /// A mere suspicion is over then. That it was cut off is remembered: behind a link that flaps, the next silence is the same cut,
-    /// and callers would wait for it to be found out anew each time.
+    /// What was noticed is over then, unless it is the same leader that this node was cut off from: behind a link that flaps, the
+    /// next silence is the same cut, and callers would wait for it to be found out anew each time.
     fn hears(&self) -> bool {
-        let hears = self.leader_heard.within(self.patience) || hears_a_majority(&self.metrics.borrow_watched(), self.patience);
+        let (leads, term) = {
+            let metrics = self.metrics.borrow_watched();
+            (hears_a_majority(&metrics, self.patience), metrics.current_term)
+        };
+        let hears = leads || self.leader_heard.within(self.patience);
         if hears {
-            self.noticed().take_if(|noticed| noticed.last <= noticed.since + self.patience);
+            let may_flap =
+                |noticed: &Noticed<RT>| !leads && noticed.term == term && noticed.last > noticed.since + self.patience;
+            self.noticed().take_if(|noticed| !may_flap(noticed));
         }
         hears
     }
@@ -59,12 +67,12 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         if self.hears() {
             return false;
         }
+        let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
         let mut noticed = self.noticed();
-        let now = TypeConfig::<RT>::now();
         // One that nobody noticed for as long as a call waits may have been two.
         let is_one = |noticed: &&Noticed<RT>| noticed.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT;
-        let since = noticed.as_ref().filter(is_one).map_or(now, |noticed| noticed.since);
-        *noticed = Some(Noticed { since, last: now });
+        let (since, term) = noticed.as_ref().filter(is_one).map_or((now, term), |noticed| (noticed.since, noticed.term));
+        *noticed = Some(Noticed { since, last: now, term });
         since.elapsed() > self.patience
     }
 

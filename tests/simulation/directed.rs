@@ -195,6 +195,25 @@ fn who_led_until_now_waits_for_the_next_leader() {
 }
 
 #[test]
+fn a_cut_is_forgotten_by_who_has_led_since() {
+    let nothing = |_: &mut Swarm| ();
+    play(1, nothing, |cluster, shop| async move {
+        let (leader, _) = leader_and_term(&cluster);
+        let was_cut = others(leader)[0];
+        let links = from(was_cut).union(&towards(was_cut)).copied().collect();
+        cluster.cut(&links, Cut::BlackHole);
+        is_turned_away_after(&cluster, was_cut).await;
+        cluster.heal(&links);
+        for (from, to) in [(leader, was_cut), (was_cut, leader)] {
+            sleep(limits::CALL_DEADLINE_DEFAULT / 4).await;
+            let (node, _) = cluster.node(from).expect("it runs");
+            node.transfer_leader(Some(to), A_WHILE).await.expect("all hear each other");
+        }
+        assert!(is_served(&shop, was_cut, A_WHILE).await, "it waits for the next leader as any other does");
+    });
+}
+
+#[test]
 fn of_reads_that_no_leader_answers_those_beyond_the_bound_are_turned_away_at_once() {
     let nothing = |_: &mut Swarm| ();
     let ends = play(1, nothing, |cluster, _shop| async move {
