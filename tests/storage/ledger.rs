@@ -4,11 +4,13 @@ use std::ops::ControlFlow;
 
 use stampede::domain::{Change, LedgerTime, LedgerView, MemoryLedger, Place, StampNumber};
 use stampede::limits;
-use stampede::storage::{DataDir, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger, StorageError, codec};
+use stampede::storage::{
+    CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger, StorageError, codec,
+};
 
 use crate::support::{
     Dice, Twin, assert_refunds_due_counted, assert_sound, document, entries, entry, files_with, flip, open_ledger, order_id,
-    payment_name, place_order, series_code, write,
+    payment_name, place_order, position, series_code, write,
 };
 
 fn contents(ledger: &RocksLedger) -> MemoryLedger {
@@ -215,5 +217,31 @@ async fn damage_of_a_table_is_told_as_damage() {
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
     flip(&tables[0], 0, 1);
     let damage = open_ledger(dir.path()).err().unwrap();
+    assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
+}
+
+/// RocksDB merges tables by itself, and tells what it met to whoever writes next (`bit-flips`, seed 1).
+#[tokio::test]
+async fn damage_that_a_compaction_meets_is_told_as_damage() {
+    const WRITES_MAX: u64 = 1_000_000;
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    ledger.apply(entries(1, 400)).await.unwrap();
+    let last = ledger.build_snapshot().await.unwrap().0.applied.unwrap().index;
+    drop(ledger);
+    flip(&files_with(&dir.path().join("ledger/1"), "sst")[0], 1, 3);
+    let ledger = open_ledger(dir.path()).unwrap();
+    let writes = async {
+        for nth in 1..WRITES_MAX {
+            // It reads nothing.
+            ledger.apply(vec![CommittedEntry { position: position(last + nth), body: EntryBody::Blank }]).await?;
+            // Each leaves a table.
+            if nth < limits::LEDGER_COMPACTION_FILES.unsigned_abs().into() {
+                ledger.build_snapshot().await?;
+            }
+        }
+        Ok::<(), StorageError>(())
+    };
+    let damage = writes.await.unwrap_err();
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
 }

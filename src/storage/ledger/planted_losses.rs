@@ -6,7 +6,7 @@ use super::view;
 use crate::domain::Series;
 use crate::planted;
 use crate::storage::codec::encode_series;
-use crate::storage::files::io;
+use crate::storage::files::rocks;
 use crate::storage::{StorageError, keys};
 
 /// Planted bug 2: what was installed starts to count its serials anew.
@@ -16,7 +16,7 @@ pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
     }
     for series in view::all_series(db)? {
         let forgotten = Series { issued: 0, voided: 0, ..series };
-        db.put(keys::series(forgotten.code), encode_series(&forgotten)).map_err(io("write the ledger"))?;
+        db.put(keys::series(forgotten.code), encode_series(&forgotten)).map_err(rocks("write the ledger"))?;
     }
     Ok(())
 }
@@ -28,5 +28,5 @@ pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
     }
     let mut batch = WriteBatch::default();
     batch.delete_range(keys::Table::Payments.start(), keys::Table::Payments.end());
-    db.write(batch).map_err(io("write the ledger"))
+    db.write(batch).map_err(rocks("write the ledger"))
 }

@@ -28,7 +28,7 @@ use crate::limits;
 use crate::planted;
 use crate::storage::apply::apply_entry;
 use crate::storage::codec::encode_meta;
-use crate::storage::files::{io, remove_dir, rocks};
+use crate::storage::files::{remove_dir, rocks};
 use crate::storage::snapshot::{RocksSnapshot, Snapshots};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
 
@@ -149,7 +149,7 @@ impl Worker {
         // Planted bug 10: the applied position is written with the next apply.
         batch.put(keys::META, encode_meta(if planted::is(10) { &self.meta } else { &meta }));
         crash_point::reach("ledger.apply.before_write");
-        self.generation.write(batch).map_err(io("write the ledger"))?;
+        self.generation.write(batch).map_err(rocks("write the ledger"))?;
         self.meta = meta;
         for edit in edits.into_iter().flatten() {
             self.remember(edit)?;
@@ -187,7 +187,7 @@ impl Worker {
     /// ledger is durable up to here, which the purge of the Raft log rests on.
     fn checkpoint(&mut self, dir: &Path) -> Result<LedgerMeta, StorageError> {
         #[cfg(feature = "planted-bugs")]
-        self.generation.put(keys::META, encode_meta(&self.meta)).map_err(io("write the ledger"))?;
+        self.generation.put(keys::META, encode_meta(&self.meta)).map_err(rocks("write the ledger"))?;
         let checkpoint = Checkpoint::new(&self.generation).map_err(rocks("checkpoint the ledger"))?;
         // Planted bug 14: what is in memory stays there, and the write-ahead log of it is not synced.
         let log_bytes_unflushed = if planted::is(14) { u64::MAX } else { 0 };
