@@ -1,6 +1,6 @@
 //! Whether limits work on this machine: found by giving one to a process and waiting until it is felt.
 
-use std::io::Write;
+use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
@@ -18,12 +18,12 @@ use crate::undo::{Identity, Journal, Undo};
 /// Between two looks whether a limit is felt.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 /// It never rests.
-const BUSY: &str = "read go; while :; do :; done";
+const BUSY: &str = "while :; do :; done";
 /// It wants four times [`MEMORY_BYTES`], on one line.
-const GREEDY: &str = "read go; head -c 67108864 /dev/zero | tail -n 1 > /dev/null";
+const GREEDY: &str = "head -c 67108864 /dev/zero | tail -n 1 > /dev/null";
 const MEMORY_BYTES: u64 = 16 << 20;
 /// It opens a file more, and would then go on.
-const CURIOUS: &str = "read go; exec 3</dev/null; read gone";
+const CURIOUS: &str = "exec 3</dev/null; read gone";
 
 /// Of processor and memory. In a folder below `runs` that is like a run's and goes with it. `tool`: this program, for the watchdog.
 ///
@@ -76,9 +76,12 @@ struct Gated(Child);
 impl Gated {
     fn start(script: &str, folder: &Path, journal: &Journal) -> anyhow::Result<Self> {
         let mut command = Command::new("sh");
-        command.args(["-c", script]).current_dir(folder).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let gated = Self(command.spawn().context("starting sh")?);
+        command.args(["-c", &format!("echo; read go; {script}")]).current_dir(folder);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut gated = Self(command.spawn().context("starting sh")?);
         journal.will(&Undo::Kill(Identity::of(gated.pid())?)).context("writing the undo journal")?;
+        // Until it speaks, its loader opens and closes files: a limit that counted those would leave it room.
+        gated.0.stdout.as_mut().expect("asked for above").read_exact(&mut [0]).context("sh has ended")?;
         Ok(gated)
     }
 
