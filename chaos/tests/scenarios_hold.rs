@@ -1,6 +1,7 @@
 //! Part of what a release is held to, one scenario for each means by which nodes are hurt: real nodes, and the tool as it is shipped.
 //!
-//! What a run says of time is printed and decides nothing (`held`): this machine may do much else. All else must hold.
+//! What a run says of time is printed and decides nothing (`held`): this machine may do much else. All else must hold, and of
+//! the leaders that are cut one way for two seconds, one must give way.
 //!
 //! It needs the `stampede` program beside the tool, as `make test` builds it. `make drills` runs them all, with seed after seed.
 

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use serde_json::Value;
+use stampede::proto::admin::GetStatusRequest;
+use stampede::proto::admin::admin_service_client::AdminServiceClient;
 
 use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
+use crate::membership::under_load;
 
 /// Who leads stays in office, however busy the machine is: what is looked at here is not elections.
 fn steady() -> Cluster {
@@ -264,4 +267,23 @@ fn a_debug_bundle_replaces_no_file_and_without_a_node_there_is_none() {
     let nobody = crate::harness::free_port();
     let silent = cluster.stampede(&["debug", "bundle", "--admin", &format!("127.0.0.1:{nobody}")]);
     assert_eq!(silent.status.code(), Some(3), "{}", told(&silent));
+}
+
+/// The drill saw it otherwise once in many runs (V16, `casn2024-leader-kill`, seed 7): it asks only now and then.
+#[test]
+fn no_status_shows_an_entry_applied_before_it_is_committed_or_committed_before_it_is_in_the_log() {
+    const LOOKS: usize = 3_000;
+    let cluster = steady();
+    let leader = cluster.until_leader();
+    under_load(&cluster.client_address(leader), || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(leader))).await.unwrap();
+            for _ in 0..LOOKS {
+                let status = admin.get_status(GetStatusRequest::default()).await.unwrap().into_inner();
+                let indexes = [status.applied_index, status.committed_index, status.last_log_index];
+                assert!(indexes.is_sorted(), "applied, committed, last: {indexes:?}");
+            }
+        });
+    });
 }

@@ -8,7 +8,7 @@ use crate::harness::{Cluster, until};
 use crate::rejoin::place_order;
 
 /// Places orders at `address`, each until it is acknowledged, while `work` runs; how many there are then.
-fn under_load(address: &str, work: impl FnOnce()) -> u64 {
+pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
     let (is_over, placed) = (AtomicBool::new(false), AtomicU64::new(0));
     let load = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();

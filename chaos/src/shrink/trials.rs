@@ -98,9 +98,7 @@ impl Trials<'_> {
     fn ruled(&mut self, scenario: &Scenario, runs: u32, judgement: &Judgement) -> (Trial, String) {
         let violated = || judgement.violated.join(" ");
         self.tally.judged += u32::from(judgement.verdict.is_some());
-        let mut findings = judgement.verdict.iter().flat_map(Verdict::findings);
-        self.tally.unjudged += u32::from(!findings.any(|finding| self.named.contains(&finding.id)));
-        match judgement.exit {
+        let ruled = match judgement.exit {
             Exit::Violated if judgement.violated.iter().any(|id| self.named.contains(id)) => {
                 let violated = judgement.violated.clone();
                 self.tally.smallest = Some(Smallest { scenario: scenario.clone(), runs, violated });
@@ -117,7 +115,11 @@ impl Trials<'_> {
             }
             Exit::Held => (Trial::Holds, "held".to_owned()),
             _ => (Trial::Holds, format!("no failure: {}", judgement.summary())),
-        }
+        };
+        let mut findings = judgement.verdict.iter().flat_map(Verdict::findings);
+        let is_cleared = findings.any(|finding| self.named.contains(&finding.id) && finding.inconclusive.is_empty());
+        self.tally.unjudged += u32::from(matches!(ruled.0, Trial::Holds) && !is_cleared);
+        ruled
     }
 
     fn drill(&self, scenario: &Scenario, nth: u32) -> anyhow::Result<Judgement> {
@@ -196,13 +198,13 @@ mod tests {
         let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut trials = trials(&binaries, &interrupt, 100);
-        for exit in [Exit::ToolFailed, Exit::Guarded] {
+        for exit in [Exit::ToolFailed, Exit::Guarded, Exit::Interrupted] {
             trials.ruled(
                 &scenario,
                 1,
                 &Judgement { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None },
             );
         }
-        assert_eq!(trials.tally.unjudged, 2);
+        assert_eq!(trials.tally.unjudged, 2, "after an interrupt the search does not go on");
     }
 }

@@ -97,3 +97,15 @@ fn of_a_drill_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
         drill.heal();
     }
 }
+
+#[test]
+fn a_disk_that_stood_still_when_tool_and_watchdog_were_killed_is_thawed_by_heal() {
+    if !has_disks(TOOL) {
+        return;
+    }
+    let mut drill = Drill::of_disks();
+    drill.until("a disk stood still", Drill::is_frozen);
+    Moments::from_printed_seed().wait(100..500);
+    drill.kill_both();
+    drill.heal();
+}

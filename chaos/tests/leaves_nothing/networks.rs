@@ -98,6 +98,7 @@ fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothin
         }
         assert!(nodes.iter().all(lives), "they are deaf");
         drill.heal();
+        until("no node is left", || !nodes.iter().any(lives));
         // While namespaces are made, and nodes started.
         for after_ms in [0..3, 3..10, 10..20, 20..40, 40..80] {
             let mut drill = Drill::of_namespaces(back_end, HEARS);
