@@ -190,6 +190,8 @@ pub const DISK_FAILURE_NOTICED: Duration = Duration::from_secs(10);
 pub const TARGET_WAIT_MAX: Duration = Duration::from_secs(5);
 /// A node that has been made to read all that it holds has ended by then, if it will.
 pub const DAMAGE_TOLD: Duration = Duration::from_secs(2);
+/// Until a leader that was told to hand over has begun: it first waits for another to catch up.
+pub const HANDOVER_BEGUN: Duration = Duration::from_secs(1);
 /// A process comes by its crash point by then; one that takes a snapshot over is sent it first.
 pub const CRASH_POINT_REACHED: Duration = Duration::from_secs(15);
 /// After this, logs are purged behind what a node that is away has: snapshots are asked for until then.

@@ -63,6 +63,7 @@ where
         let target = self.caught_up_voter(to, deadline).await?;
         let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| TransferError::Stopped(fatal.to_string());
         self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
+        tracing::info!(event = "hand_over_begun", term, to = target, "this leader has asked another node to take over");
         // From here on this node refuses writes and sends no heartbeats, and openraft takes neither back. The target's election
         // ends it; if that does not come, the silence does: the others' leases run out, and one of them, or this node again,
         // is elected. How long that takes: the simulation's `a_lost_transfer_stalls_no_longer_than_a_dead_leader`.

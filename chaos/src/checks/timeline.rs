@@ -119,9 +119,10 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
             }
             FaultStage::Effective => {
                 landed.insert(event.fault);
-                // It was armed before, and hurts from here.
-                let is_crash = FaultKind::named(&event.kind).is_some_and(|kind| kind.hurt() == Hurt::Crashes);
-                if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_crash) {
+                // It lay in wait, and hurts from here.
+                let was_met =
+                    FaultKind::named(&event.kind).is_some_and(|kind| matches!(kind.hurt(), Hurt::Crashes | Hurt::FillsDisks));
+                if let Some(window) = windows.get_mut(&event.fault).filter(|_| was_met) {
                     window.fired_ns = event.at_ns;
                 }
             }

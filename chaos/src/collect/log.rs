@@ -3,7 +3,7 @@
 //! While the run lasts it is read from whichever node answers, before it is purged. At the end every node is asked for all that it
 //! still holds: the judge finds an index twice in the file, and the entries must be the same.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context, bail};
 use tokio::sync::watch;
@@ -15,19 +15,50 @@ use crate::history::{DelimitedWriter, RunFolder};
 use crate::limits;
 use crate::proto::admin::{ExportLogRequest, ExportLogResponse};
 
+/// `log.bin`, for all who add to it.
+#[derive(Clone)]
+pub struct LogFile(Arc<Mutex<DelimitedWriter>>);
+
+impl LogFile {
+    /// # Errors
+    /// The file cannot be made.
+    pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
+        Ok(Self(Arc::new(Mutex::new(DelimitedWriter::create(&folder.log())?))))
+    }
+
+    fn add(&self, entry: &ExportLogResponse) -> Result<(), ReadError> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).write(entry).map_err(ReadError::File)
+    }
+
+    /// All that one node has not purged.
+    pub(super) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
+        let status = node.status().await.ok_or_else(|| no_answer(node.id()))?;
+        let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
+        let mut entries = Export::open(node, from_index).await?;
+        while let Some(entry) = entries.next().await? {
+            self.add(&entry)?;
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> anyhow::Result<()> {
+        let writer = Arc::into_inner(self.0).context("somebody may still add to it")?;
+        Ok(writer.into_inner().unwrap_or_else(PoisonError::into_inner).finish()?)
+    }
+}
+
 /// The exported log so far.
 pub struct LogTail {
-    writer: DelimitedWriter,
+    file: LogFile,
     next_index: u64,
     /// Where the last read ended in an error.
     trouble: Option<String>,
 }
 
 impl LogTail {
-    /// # Errors
-    /// The file cannot be made.
-    pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
-        Ok(Self { writer: DelimitedWriter::create(&folder.log())?, next_index: 0, trouble: None })
+    #[must_use]
+    pub const fn new(file: LogFile) -> Self {
+        Self { file, next_index: 0, trouble: None }
     }
 
     /// Reads on until `stop`, from the first node that has more. One that has not may be far behind the others.
@@ -78,13 +109,13 @@ impl LogTail {
             troubles.push(format!("the exported log ends before index {next}, {index} wanted: {trouble}"));
         }
         for node in cluster.nodes() {
-            match self.read_again(node).await {
+            match self.file.add_all_of(node).await {
                 Ok(()) => {}
                 Err(ReadError::Node(trouble)) => troubles.push(format!("the log of each node is to be compared: {trouble}")),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
         }
-        self.writer.finish().context("closing log.bin")?;
+        self.file.finish().context("closing log.bin")?;
         if troubles.is_empty() { Ok(()) } else { bail!(troubles.join("; ")) }
     }
 
@@ -102,32 +133,10 @@ impl LogTail {
                 )));
             }
             self.next_index = entry.log_index + 1;
-            self.writer.write(&entry).map_err(ReadError::File)?;
+            self.file.add(&entry)?;
         }
         Ok(())
     }
-
-    /// All that one node has not purged.
-    async fn read_again(&mut self, node: &Node) -> Result<(), ReadError> {
-        let Some(status) = node.status().await else {
-            return Err(ReadError::Node(format!("node {}: no answer", node.id())));
-        };
-        let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
-        let mut entries = Export::open(node, from_index).await?;
-        while let Some(entry) = entries.next().await? {
-            self.writer.write(&entry).map_err(ReadError::File)?;
-        }
-        Ok(())
-    }
-}
-
-/// Has one node read all that it has not purged.
-pub(super) async fn read_through(node: &Node) -> anyhow::Result<()> {
-    let status = node.status().await.context("no answer")?;
-    let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
-    let mut entries = node.admin().export_log(ExportLogRequest { from_index }).await?.into_inner();
-    while entries.message().await?.is_some() {}
-    Ok(())
 }
 
 /// One node's answer, entry by entry.
@@ -159,7 +168,7 @@ fn refused(node: u16, status: &tonic::Status) -> ReadError {
     ReadError::Node(format!("node {node}: {}{purged}", status.message()))
 }
 
-enum ReadError {
+pub(super) enum ReadError {
     Node(String),
     File(std::io::Error),
 }

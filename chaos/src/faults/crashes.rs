@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use super::{LOOK_PAUSE, Strike, Target, kill, until};
@@ -16,6 +17,11 @@ use crate::scenario::CrashPoint;
 
 /// Of the abort at a crash point.
 const SIGABRT: i32 = 6;
+
+/// Of a hand-over, the part in which its leader is killed: the other is asked, and stands for election.
+const HANDOVER_US: u32 = 1_500;
+/// Between two looks whether one has begun.
+const HANDOVER_LOOK_PAUSE: Duration = Duration::from_micros(100);
 
 /// While a snapshot is taken over: received, verified, switched to.
 const OF_AN_INSTALL: [CrashPoint; 3] = [
@@ -98,30 +104,40 @@ impl Strike<'_> {
         .await
     }
 
-    /// SIGKILL to a leader that is handing its office over. Landed: it had not answered that it had, when it was killed.
-    pub(super) async fn kill_in_handover(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let mut has_landed = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            let mut admin = node.admin();
-            let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
-            sleep(self.within_a_handover()).await;
-            let is_in_the_middle = !handing_over.is_finished();
-            handing_over.abort();
-            if !node.kill().await? {
-                continue;
-            }
-            self.note(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
-            if is_in_the_middle {
-                self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
-            }
-            sleep(self.fault.lasts()).await;
-            node.start().await?;
-            self.until_there(*target).await?;
+    /// SIGKILL to a leader that is handing its office over. Landed: it had logged that it had begun, and not answered that it was done.
+    pub(super) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        let mut admin = node.admin();
+        let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
+        // The runtime's timers count in milliseconds, and a hand-over has few.
+        let has_begun = block_in_place(|| self.until_handover_is_under_way(node, target.term))?;
+        let is_in_the_middle = has_begun && !handing_over.is_finished();
+        handing_over.abort();
+        if !node.kill().await? {
+            return Ok(false);
         }
-        Ok(has_landed)
+        self.note(FaultStage::Injected, target)?;
+        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
+        if is_in_the_middle {
+            self.note(FaultStage::Effective, target)?;
+        }
+        sleep(self.fault.lasts()).await;
+        node.start().await?;
+        self.until_there(target).await?;
+        Ok(is_in_the_middle)
+    }
+
+    /// Blocks until a drawn moment after the node has logged its beginning. False: it did not.
+    fn until_handover_is_under_way(&self, node: &Node, term: u64) -> anyhow::Result<bool> {
+        let end = Instant::now() + limits::HANDOVER_BEGUN;
+        while !says_handover_has_begun(&node.last_words()?, term) {
+            if Instant::now() >= end {
+                return Ok(false);
+            }
+            std::thread::sleep(HANDOVER_LOOK_PAUSE);
+        }
+        std::thread::sleep(Duration::from_micros((self.fault.choice % HANDOVER_US).into()));
+        Ok(true)
     }
 
     /// Landed: a process was killed that had not answered yet, as it read its logs or wrote them anew.
@@ -148,13 +164,12 @@ impl Strike<'_> {
         self.until_there(target).await?;
         Ok(has_landed)
     }
+}
 
-    /// A hand-over takes some milliseconds, of which the call takes the first to get there.
-    fn within_a_handover(&self) -> Duration {
-        const UNDER_WAY_US: u32 = 1_000;
-        const HANDOVER_US: u32 = 2_500;
-        Duration::from_micros(u64::from(UNDER_WAY_US + self.fault.choice % HANDOVER_US))
-    }
+/// `cluster-config/monitoring/log.md` has the event.
+fn says_handover_has_begun(last_words: &str, term: u64) -> bool {
+    let mut lines = last_words.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    lines.any(|line| line["event"] == "hand_over_begun" && line["term"] == term)
 }
 
 /// Others abort too: at a crash point a process says last of all where it is. (What an earlier one said stands before the lines with
@@ -183,6 +198,17 @@ async fn aborts(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Res
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_handover_of_an_earlier_term_is_not_the_one_that_is_waited_for() {
+        let words = concat!(
+            "end of a line\"}\n",
+            r#"{"event":"hand_over_begun","term":4,"to":2}"#,
+            "\n",
+            r#"{"event":"stopped","term":5}"#
+        );
+        assert!(says_handover_has_begun(words, 4) && !says_handover_has_begun(words, 5));
+    }
 
     #[test]
     fn an_abort_is_a_crash_points_only_if_the_process_said_so_last() {

@@ -35,7 +35,7 @@ impl Strike<'_> {
             };
             damage.turn_over()?;
             self.note(FaultStage::Injected, *target)?;
-            let ended = reads_all(node).await?;
+            let ended = self.reads_all(node).await?;
             if ended.is_some_and(|exit| exit.code == Some(STORAGE_CORRUPT)) {
                 self.note(FaultStage::Effective, *target)?;
                 has_landed = true;
@@ -77,19 +77,18 @@ impl Strike<'_> {
         let current = std::fs::read_to_string(ledger.join("CURRENT")).context("which generation of the ledger is in use")?;
         Ok((ledger.join(current.trim()), false))
     }
-}
 
-/// Starts it, and has it read all that it holds. How it ended, if it did by that.
-async fn reads_all(node: &Node) -> anyhow::Result<Option<Exit>> {
-    node.start().await?;
-    node.will_end();
-    if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
-        // What it cannot read ends it, and this with it.
-        let _broken_off = collect::read_through(node).await;
+    /// Starts it, and has it show all that it holds. How it ended, if it did by that.
+    async fn reads_all(&self, node: &Node) -> anyhow::Result<Option<Exit>> {
+        node.start().await?;
+        node.will_end();
+        if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
+            collect::read_through(node, self.recorder, self.log).await?;
+        }
+        let ended = node.wait_down(limits::DAMAGE_TOLD).await;
+        if ended.is_none() {
+            node.will_go_on();
+        }
+        Ok(ended)
     }
-    let ended = node.wait_down(limits::DAMAGE_TOLD).await;
-    if ended.is_none() {
-        node.will_go_on();
-    }
-    Ok(ended)
 }

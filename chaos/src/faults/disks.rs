@@ -1,10 +1,8 @@
 //! What happens to the disks of nodes, and to the nodes by it.
 
-use std::time::Duration;
-
 use anyhow::Context;
 use tokio::task::block_in_place;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::{Strike, Target, kill, until};
 use crate::cluster::{Exit, Node};
@@ -105,33 +103,31 @@ impl Strike<'_> {
         Ok(has_landed)
     }
 
-    /// A node lives on what it took of its disk before, as long as that lasts; if it does not, it must end by itself.
-    pub(super) async fn fill_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        for target in targets {
-            let (node, disk) = self.disk_of(*target)?;
-            node.will_end();
-            disk.fill()?;
-            self.note(FaultStage::Injected, *target)?;
-            self.note(FaultStage::Effective, *target)?;
+    /// A node lives on what it took of its disk before. Landed: it wanted more, and has ended by itself. One that has not after half
+    /// of the time is asked for a snapshot, which takes more.
+    pub(super) async fn fill_disk(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
+        let (node, disk) = self.disk_of(target)?;
+        node.will_end();
+        disk.fill()?;
+        self.note(FaultStage::Injected, target)?;
+        let (end, half) = (Instant::now() + self.fault.lasts(), self.fault.lasts() / 2);
+        let mut exit = node.wait_down(half).await;
+        if exit.is_none() {
+            let _ends_by_it = timeout_at(end, node.trigger_snapshot()).await;
+            exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
         }
-        sleep(self.fault.lasts()).await;
-        for target in targets {
-            let (node, disk) = self.disk_of(*target)?;
-            disk.make_room()?;
-            if node.is_running() {
-                node.will_go_on();
-                continue;
-            }
-            let exit = node.wait_down(Duration::ZERO).await;
-            if !matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. })) {
-                problems.push(self.ended_otherwise(*target, exit));
-            }
-            node.start().await?;
+        let has_landed = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));
+        if has_landed {
+            self.note(FaultStage::Effective, target)?;
+        } else {
+            problems.push(self.ended_otherwise(target, exit));
+            kill(node).await?;
         }
-        for target in targets {
-            self.until_there(*target).await?;
-        }
-        Ok(true)
+        sleep_until(end).await;
+        disk.make_room()?;
+        node.start().await?;
+        self.until_there(target).await?;
+        Ok(has_landed)
     }
 
     /// Nobody may end by it: what is left is enough for what goes on.

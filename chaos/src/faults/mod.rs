@@ -29,6 +29,7 @@ use futures_util::future::{join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cluster::{Cluster, Node, NotThere};
+use crate::collect::LogFile;
 use crate::history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
 use crate::limits;
 use crate::network::{Direction, Hit, Passage};
@@ -41,6 +42,14 @@ pub(crate) use target::nodes_left;
 
 /// Between two looks for an effect.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
+
+/// What faults are done to, and where what they meet is kept.
+pub struct Surroundings<'a> {
+    pub cluster: &'a Cluster,
+    pub provider: &'a Provider,
+    pub recorder: &'a Recorder,
+    pub log: &'a LogFile,
+}
 
 /// What came of the faults beside what is in the history.
 #[derive(Debug, Default)]
@@ -57,19 +66,19 @@ pub struct Injected {
 /// [`NotThere`]: a node does not come up again. Another: the tool could not do its part, a process outlives SIGKILL, or the history
 /// can no longer be written.
 pub async fn inject(
-    cluster: &Cluster,
-    provider: &Provider,
-    recorder: &Recorder,
+    surroundings: Surroundings<'_>,
     plan: &Plan,
     guards: &Guards,
     phase_start: Instant,
     landed: impl Fn(FaultKind),
 ) -> anyhow::Result<Injected> {
+    let Surroundings { cluster, provider, recorder, log } = surroundings;
+    let strike = |fault| Strike { cluster, provider, recorder, log, fault };
     let mut injected = Injected::default();
     let mut schedule = Schedule::new(plan, phase_start);
     while let Some(aimed) = schedule.next(cluster).await {
         for one in &aimed {
-            Strike { cluster, provider, recorder, fault: one.fault }.announce(&one.targets)?;
+            strike(one.fault).announce(&one.targets)?;
         }
         injected.refused = margin::refusal(cluster, guards, &aimed).await;
         if injected.refused.is_some() {
@@ -78,7 +87,7 @@ pub async fn inject(
         let strikes = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
             let mut problems = Vec::new();
             sleep(one.fires_after).await;
-            if (Strike { cluster, provider, recorder, fault: one.fault }).carry_out(&one.targets, &mut problems).await? {
+            if strike(one.fault).carry_out(&one.targets, &mut problems).await? {
                 landed(one.fault.kind);
             }
             anyhow::Ok(problems)
@@ -87,7 +96,7 @@ pub async fn inject(
         schedule.undone(Instant::now());
     }
     for fault in schedule.missed() {
-        Strike { cluster, provider, recorder, fault }.announce(&[])?;
+        strike(fault).announce(&[])?;
     }
     Ok(injected)
 }
@@ -97,6 +106,7 @@ struct Strike<'a> {
     cluster: &'a Cluster,
     provider: &'a Provider,
     recorder: &'a Recorder,
+    log: &'a LogFile,
     fault: &'a PlannedFault,
 }
 
@@ -127,13 +137,13 @@ impl Strike<'_> {
             Hurt::CutsPower => self.cut_power(targets).await,
             Hurt::StallsDisks => self.stall_disks(targets).await,
             Hurt::FailsDisks => self.fail_disks(targets, problems).await,
-            Hurt::FillsDisks => self.fill_disks(targets, problems).await,
+            Hurt::FillsDisks => self.fill_disk(only(targets)?, problems).await,
             Hurt::LowersDisks => self.lower_disks(targets, problems).await,
             Hurt::Damages => self.damage(targets, problems).await,
             Hurt::LosesDisks => self.lose_disks(targets, problems).await,
             Hurt::Crashes => self.crash(targets, problems).await,
             Hurt::InterruptsInstalls => self.interrupt_install(targets).await,
-            Hurt::EndsHandovers => self.kill_in_handover(targets).await,
+            Hurt::EndsHandovers => self.kill_in_handover(only(targets)?).await,
             Hurt::SlowsDisks => self.slow_disk(only(targets)?).await,
             Hurt::TearsLogs => self.tear_log(only(targets)?).await,
             Hurt::EndsStarts => self.crash_loop(only(targets)?).await,

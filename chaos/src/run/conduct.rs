@@ -18,7 +18,7 @@ use crate::auditor::Auditor;
 use crate::clerk::Clerk;
 use crate::client::Client;
 use crate::cluster::{Cluster, Node, Nodes, NotThere, UnexpectedExit};
-use crate::collect::{self, EventTail, LogTail};
+use crate::collect::{self, EventTail, LogFile, LogTail};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
@@ -70,13 +70,14 @@ pub(super) async fn conduct(
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
     }
 
-    let collectors = Collectors::start(scenario, cluster, &recorder, folder)?;
+    let log = LogFile::create(folder).context("making log.bin")?;
+    let collectors = Collectors::start(scenario, cluster, &recorder, folder, log.clone())?;
     let scenario = &at_its_pace(options, &market, epoch_ms, progress).await.context("finding the cluster's pace")?;
     facts.plan["buyers"] = json!(scenario.buyers());
     let mut aftermath = Aftermath::default();
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
     let refused = tokio::select! {
-        result = phases.go(epoch_ms, &mut aftermath) => result?,
+        result = phases.go(epoch_ms, log, &mut aftermath) => result?,
         () = progress.print(cluster, gauges) => unreachable!("it prints until it is dropped"),
         result = supervise(cluster) => match result? {},
     };
@@ -195,7 +196,7 @@ impl Phases<'_> {
 
     /// From the warm-up to the drain. What the system fails to do is noted; the judge sees it in the history. Ends early, with the
     /// reason, if a guard did not let a fault fire.
-    async fn go(&self, epoch_ms: u64, aftermath: &mut Aftermath) -> anyhow::Result<Option<String>> {
+    async fn go(&self, epoch_ms: u64, log: LogFile, aftermath: &mut Aftermath) -> anyhow::Result<Option<String>> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
@@ -210,16 +211,9 @@ impl Phases<'_> {
         let landed = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
-        let injected = faults::inject(
-            self.cluster,
-            &self.market.provider,
-            self.recorder,
-            self.planned,
-            &scenario.guards,
-            faults_from,
-            landed,
-        )
-        .await;
+        let surroundings =
+            faults::Surroundings { cluster: self.cluster, provider: &self.market.provider, recorder: self.recorder, log: &log };
+        let injected = faults::inject(surroundings, self.planned, &scenario.guards, faults_from, landed).await;
         let injected = aftermath.note_of_nodes(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {
@@ -316,15 +310,20 @@ struct Collectors {
 }
 
 impl Collectors {
-    fn start(scenario: &Scenario, cluster: &Arc<Cluster>, recorder: &Recorder, folder: &RunFolder) -> anyhow::Result<Self> {
+    fn start(
+        scenario: &Scenario,
+        cluster: &Arc<Cluster>,
+        recorder: &Recorder,
+        folder: &RunFolder,
+        log: LogFile,
+    ) -> anyhow::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
         let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
         if scenario.bounds.need_footprints() {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
-        let tail = LogTail::create(folder).context("making log.bin")?;
-        let log = tokio::spawn(tail.follow(Arc::clone(cluster), stopped.clone()));
+        let log = tokio::spawn(LogTail::new(log).follow(Arc::clone(cluster), stopped.clone()));
         let tail = EventTail::create(folder).context("making events.bin")?;
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
         Ok(Self { stop, samples, log, events })

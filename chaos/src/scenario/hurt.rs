@@ -23,7 +23,7 @@ pub enum Hurt {
     StallsDisks,
     /// Disks fail, and processes end by it; they are started when the disks are well.
     FailsDisks,
-    /// Disks are full, and processes may end by it; they are started when there is room.
+    /// Disks are full, and processes end by it; they are started when there is room.
     FillsDisks,
     /// Disks have less room than their floor, and then more.
     LowersDisks,

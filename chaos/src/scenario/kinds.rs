@@ -95,7 +95,7 @@ kinds! {
     /// Every access of the leader to its disk fails: it must end by itself, with the exit code that says so.
     FailDiskLeader "fail-disk-leader" FailsDisks "leader" 1;
     FailDiskFollower "fail-disk-follower" FailsDisks "follower" 2;
-    /// Nothing is left of the leader's disk: it lives on what it took before, or ends by itself with the exit code that says so.
+    /// Nothing is left of the leader's disk: it lives on what it took before, and then ends by itself with the exit code that says so.
     FillDiskLeader "fill-disk-leader" FillsDisks "leader" 1;
     FillDiskFollower "fill-disk-follower" FillsDisks "follower" 2;
     /// The leader's disk has less room than its floor: it must hand over.
@@ -167,6 +167,7 @@ impl FaultKind {
             Hurt::Ends
                 | Hurt::CutsPower
                 | Hurt::FailsDisks
+                | Hurt::FillsDisks
                 | Hurt::Damages
                 | Hurt::Crashes
                 | Hurt::InterruptsInstalls
