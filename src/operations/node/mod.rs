@@ -226,7 +226,8 @@ async fn live(running: &Running, mut ports: Ports, requests: &mut StopRequests) 
         };
         let now = running.node.status();
         seen.note(&before, &now, running.answer_within);
-        if now.fatal.is_some() || !is_alive {
+        // One that was met while the ports were opened is no change any more.
+        if now.fatal.is_some() || !is_alive || running.seen_storage_error().is_some() {
             return Err(running.fatal(&now));
         }
         running.refuse_if_removed(&now)?;
