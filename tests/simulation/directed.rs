@@ -195,21 +195,21 @@ fn who_led_until_now_waits_for_the_next_leader() {
 }
 
 #[test]
-fn a_cut_is_forgotten_by_who_has_led_since() {
+fn a_leader_that_has_its_majority_back_forgets_the_cut_and_waits_for_the_next_leader() {
     let nothing = |_: &mut Swarm| ();
     play(1, nothing, |cluster, shop| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let was_cut = others(leader)[0];
-        let links = from(was_cut).union(&towards(was_cut)).copied().collect();
+        let (leader, term) = leader_and_term(&cluster);
+        // Nobody hears anybody, so nobody is elected meanwhile.
+        let links =
+            [leader, others(leader)[0]].into_iter().flat_map(|node| from(node).into_iter().chain(towards(node))).collect();
         cluster.cut(&links, Cut::BlackHole);
-        is_turned_away_after(&cluster, was_cut).await;
+        is_turned_away_after(&cluster, leader).await;
         cluster.heal(&links);
-        for (from, to) in [(leader, was_cut), (was_cut, leader)] {
-            sleep(limits::CALL_DEADLINE_DEFAULT / 4).await;
-            let (node, _) = cluster.node(from).expect("it runs");
-            node.transfer_leader(Some(to), A_WHILE).await.expect("all hear each other");
-        }
-        assert!(is_served(&shop, was_cut, A_WHILE).await, "it waits for the next leader as any other does");
+        sleep(limits::CALL_DEADLINE_DEFAULT / 4).await;
+        assert_eq!(leader_and_term(&cluster), (leader, term), "it leads as before");
+        let (node, _) = cluster.node(leader).expect("it runs");
+        node.transfer_leader(None, A_WHILE).await.expect("all hear each other");
+        assert!(is_served(&shop, leader, A_WHILE).await);
     });
 }
 
@@ -250,24 +250,29 @@ fn who_waits_at_a_node_when_it_is_cut_off_is_told_before_the_deadline() {
 }
 
 #[test]
-fn who_is_cut_off_again_soon_after_tells_its_callers_sooner() {
-    let second_wait_after = |joined_for: Duration| {
+fn who_is_cut_off_again_soon_after_and_from_the_same_leader_tells_its_callers_sooner() {
+    let is_sooner = |joined_for: Duration, hands_over: bool| {
         let nothing = |_: &mut Swarm| ();
-        play(1, nothing, move |cluster, shop| async move {
-            let flaps = others(leader_and_term(&cluster).0)[0];
+        let waited = play(1, nothing, move |cluster, shop| async move {
+            let (leader, _) = leader_and_term(&cluster);
+            let [flaps, third] = others(leader)[..] else { unreachable!("three nodes") };
             let links = from(flaps).union(&towards(flaps)).copied().collect();
             cluster.cut(&links, Cut::BlackHole);
             is_turned_away_after(&cluster, flaps).await;
             cluster.heal(&links);
+            if hands_over {
+                let (node, _) = cluster.node(leader).expect("it runs");
+                node.transfer_leader(Some(third), A_WHILE).await.expect("it is there");
+            }
             sleep(joined_for).await;
             assert!(is_served(&shop, flaps, A_WHILE).await, "while it is joined it serves");
             cluster.cut(&links, Cut::BlackHole);
             is_turned_away_after(&cluster, flaps).await
-        })
+        });
+        waited < 3 * ELECTION_TIMEOUT_MAX
     };
-    let (soon, later) =
-        (second_wait_after(limits::CALL_DEADLINE_DEFAULT / 2), second_wait_after(limits::CALL_DEADLINE_DEFAULT));
-    assert!(soon < 3 * ELECTION_TIMEOUT_MAX && later > 3 * ELECTION_TIMEOUT_MAX, "{soon:?}, {later:?}");
+    let (soon, later) = (limits::CALL_DEADLINE_DEFAULT / 2, limits::CALL_DEADLINE_DEFAULT);
+    assert_eq!([is_sooner(soon, false), is_sooner(later, false), is_sooner(soon, true)], [true, false, false]);
 }
 
 /// How long a patient read and a patient write wait at a node that has just been cut.

@@ -242,6 +242,7 @@ async fn damage_that_a_compaction_meets_is_told_as_damage() {
         }
         Ok::<(), StorageError>(())
     };
+    // The writer, or seldom the last snapshot, is the first to be told.
     let damage = writes.await.unwrap_err();
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
 }

@@ -32,6 +32,9 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             finding.unsure(format!("fault {}: a majority was never healthy again", window.fault));
             continue;
         };
+        if healthy_ns == window.fired_ns && !windows[..at].iter().any(|other| window.injected_ns <= other.undone_ns) {
+            served_until_it_was_met(evidence, writes, window, &mut finding);
+        }
         // Below a bound, the next fault or the end of the arrivals excuses whatever is seen.
         let leaves = |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
         if leaves(bounds.first_success_ms) {
@@ -59,6 +62,21 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     }
     fresh_writes(evidence, &mut finding);
     finding
+}
+
+/// A full disk, or a crash point, lies in wait. A node that hangs on it before it ends must not keep the others from serving.
+fn served_until_it_was_met(evidence: &Evidence, writes: &[Acknowledged], window: &Window, finding: &mut Finding) {
+    let bound_ms = evidence.facts.bounds.first_success_ms;
+    let from = writes.partition_point(|write| write.returned_ns < window.injected_ns);
+    let during = writes[from..].iter().map(|write| write.returned_ns).take_while(|at_ns| *at_ns < window.fired_ns);
+    let times: Vec<u64> = [window.injected_ns].into_iter().chain(during).chain([window.fired_ns]).collect();
+    if let Some(pause) = times.windows(2).find(|pair| pair[1] - pair[0] > bound_ms.saturating_mul(MS)) {
+        let why = format!(
+            "before its node ended no write succeeded for {} ms, the bound is {bound_ms} ms",
+            (pause[1] - pause[0]) / MS
+        );
+        late(evidence, &Window { fired_ns: pause[0], ..window.clone() }, pause[0], bound_ms, &why, finding);
+    }
 }
 
 fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, healthy_ns: u64, finding: &mut Finding) {
@@ -266,6 +284,32 @@ mod tests {
     }
 
     const LONG_MS: u64 = 8_000;
+
+    /// Its disk is full after a second, and it ends after four. From two seconds on nothing is answered for `pause_ms`.
+    fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
+        let mut evidence =
+            killed(LONG_MS, move |sent_ms| if sent_ms <= 2_000 { sent_ms } else { sent_ms.max(2_000 + pause_ms) });
+        evidence.faults.iter_mut().for_each(|event| event.kind = "fill-disk-leader".into());
+        evidence.faults[2].at_ns = 4_000 * MS;
+        evidence
+    }
+
+    #[test]
+    fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
+        assert_eq!([500, 501].map(|pause_ms| judged(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
+        let mut beside = hangs_on_a_full_disk(501);
+        let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
+            at_ns: at_ms * MS,
+            fault: 2,
+            stage,
+            kind: "pause-follower".into(),
+            node: 2,
+            ..beside.faults[1].clone()
+        };
+        let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
+        beside.faults.extend(pause);
+        assert_eq!(judged(&beside).1, 0, "the pause is another fault's");
+    }
 
     #[test]
     fn the_first_write_after_a_fault_succeeds_within_its_bound() {

@@ -71,6 +71,8 @@ pub fn arrivals_end(evidence: &Evidence) -> u64 {
 pub struct Window {
     pub fault: u32,
     pub kind: Text,
+    /// Before `fired_ns` where it lay in wait for its node.
+    pub injected_ns: u64,
     pub fired_ns: u64,
     /// `None`: never again in this run.
     pub healthy_ns: Option<u64>,
@@ -106,6 +108,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                 let window = windows.entry(event.fault).or_insert_with(|| Window {
                     fault: event.fault,
                     kind: event.kind.clone(),
+                    injected_ns: event.at_ns,
                     fired_ns: event.at_ns,
                     healthy_ns: None,
                     undone_ns: event.at_ns,
@@ -113,7 +116,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                     targets: 0,
                 });
                 // It is fired when it has hit all: those that were hit last may be the majority.
-                window.fired_ns = event.at_ns;
+                (window.injected_ns, window.fired_ns) = (event.at_ns, event.at_ns);
                 window.on_leader |= event.role == NodeRole::Leader;
                 window.targets += usize::from(hit.insert((event.fault, event.node)));
             }

@@ -163,8 +163,9 @@ impl Disk {
     /// # Errors
     /// The system refuses.
     pub fn fill(&self) -> anyhow::Result<()> {
-        let filler = File::create(self.filler()).context("filling a disk")?;
-        let mut filled = 0;
+        // Again, it takes what was given back meanwhile.
+        let filler = File::options().create(true).append(true).open(self.filler()).context("filling a disk")?;
+        let mut filled = filler.metadata()?.len().try_into()?;
         // Down to what a file system gives at least.
         for chunk in [64 << 20, 1 << 20, 4 << 10] {
             loop {

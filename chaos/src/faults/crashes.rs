@@ -110,7 +110,7 @@ impl Strike<'_> {
         let mut admin = node.admin();
         let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
         // The runtime's timers count in milliseconds, and a hand-over has few.
-        let has_begun = block_in_place(|| self.until_handover_is_under_way(node, target.term))?;
+        let has_begun = block_in_place(|| self.until_handover_is_under_way(node, target.term, || handing_over.is_finished()))?;
         let is_in_the_middle = has_begun && !handing_over.is_finished();
         handing_over.abort();
         if !node.kill().await? {
@@ -128,10 +128,10 @@ impl Strike<'_> {
     }
 
     /// Blocks until a drawn moment after the node has logged its beginning. False: it did not.
-    fn until_handover_is_under_way(&self, node: &Node, term: u64) -> anyhow::Result<bool> {
+    fn until_handover_is_under_way(&self, node: &Node, term: u64, is_answered: impl Fn() -> bool) -> anyhow::Result<bool> {
         let end = Instant::now() + limits::HANDOVER_BEGUN;
         while !says_handover_has_begun(&node.last_words()?, term) {
-            if Instant::now() >= end {
+            if is_answered() || Instant::now() >= end {
                 return Ok(false);
             }
             std::thread::sleep(HANDOVER_LOOK_PAUSE);

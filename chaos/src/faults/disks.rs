@@ -113,6 +113,7 @@ impl Strike<'_> {
         let (end, half) = (Instant::now() + self.fault.lasts(), self.fault.lasts() / 2);
         let mut exit = node.wait_down(half).await;
         if exit.is_none() {
+            disk.fill()?;
             let _ends_by_it = timeout_at(end, node.trigger_snapshot()).await;
             exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
         }

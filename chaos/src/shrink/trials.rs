@@ -8,6 +8,7 @@ use anyhow::Context;
 
 use super::as_file;
 use super::search::{Trial, repeated};
+use crate::checks::Finding;
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::drill::drill;
 use crate::interrupt::Interrupt;
@@ -116,9 +117,8 @@ impl Trials<'_> {
             Exit::Held => (Trial::Holds, "held".to_owned()),
             _ => (Trial::Holds, format!("no failure: {}", judgement.summary())),
         };
-        let mut findings = judgement.verdict.iter().flat_map(Verdict::findings);
-        let is_cleared = findings.any(|finding| self.named.contains(&finding.id) && finding.inconclusive.is_empty());
-        self.tally.unjudged += u32::from(matches!(ruled.0, Trial::Holds) && !is_cleared);
+        let findings = judgement.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
+        self.tally.unjudged += u32::from(matches!(ruled.0, Trial::Holds) && !are_cleared(&self.named, &findings));
         ruled
     }
 
@@ -136,6 +136,11 @@ impl Trials<'_> {
         remove_data(&folder)?;
         Ok(judgement)
     }
+}
+
+/// Each of these checks was made, and was sure.
+fn are_cleared(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
+    named.iter().all(|id| findings.iter().any(|finding| finding.id == *id && finding.inconclusive.is_empty()))
 }
 
 #[cfg(test)]
@@ -191,6 +196,15 @@ mod tests {
             assert_eq!(trials.of(&scenario, "all of it"), Trial::Untried);
             assert_eq!((trials.tally.stopped, trials.tally.runs), (Some(Stopped::Budget), 0));
         }
+    }
+
+    #[test]
+    fn one_unsure_check_of_those_that_were_broken_clears_nothing() {
+        let named = ["V1".to_owned(), "V11".to_owned()].into();
+        let mut findings = [Finding::new("V1", ""), Finding::new("V11", "")];
+        assert!(are_cleared(&named, &findings) && !are_cleared(&named, &findings[..1]));
+        findings[1].unsure("the log has a hole");
+        assert!(!are_cleared(&named, &findings));
     }
 
     #[test]

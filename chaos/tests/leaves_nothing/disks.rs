@@ -103,9 +103,12 @@ fn a_disk_that_stood_still_when_tool_and_watchdog_were_killed_is_thawed_by_heal(
     if !has_disks(TOOL) {
         return;
     }
-    let mut drill = Drill::of_disks();
+    let stall = "[[faults.at]]\nkind = \"stall-disk-follower\"\nat = \"100ms\"\nlasts = \"8s\"\n";
+    let (without_faults, _) = STALLS.split_once("[[faults.random]]").unwrap();
+    let mut drill = Drill::start(&format!("{without_faults}{stall}"), None);
     drill.until("a disk stood still", Drill::is_frozen);
     Moments::from_printed_seed().wait(100..500);
     drill.kill_both();
+    assert!(drill.is_frozen(), "nobody is left to thaw it");
     drill.heal();
 }
