@@ -176,7 +176,7 @@ async fn what_a_power_cut_takes_from_the_ledger_is_replayed_from_the_log() {
         let dir = tempfile::tempdir().unwrap();
         let data = DataDir::open(dir.path(), 1).unwrap();
         let (log, ledger) = data.open_stores().unwrap();
-        let record = |(index, entry): (u64, &stampede::storage::CommittedEntry)| LogRecord {
+        let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
             index,
             bytes: codec::encode_entry(&entry.position, &entry.body),
         };

@@ -14,7 +14,7 @@ pub fn faults_landed(evidence: &Evidence) -> Finding {
     let landed = landed(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {
-            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len(),
+            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(switched_to(&landed)),
             _ if !required.rounds.is_empty() => rounds_landed(&landed, &required.rounds),
             _ => landed.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
         };
@@ -73,6 +73,12 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
     let fired =
         evidence.faults.iter().find(|event| event.fault == fault && event.node == node && event.stage == FaultStage::Injected);
     fired.map_or("unknown", |event| event.role.name())
+}
+
+/// Installs that were interrupted behind their switch, which the node's own last words prove. It starts on such a snapshot, and has
+/// often built its own before a sample could show that.
+fn switched_to(landed: &[Landed]) -> usize {
+    landed.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }
 
 /// Snapshots that a node took over from another one: node and index.
@@ -223,6 +229,11 @@ mod tests {
         assert!(faults_landed(&evidence).inconclusive.is_empty());
         evidence.statuses.pop();
         assert_eq!(faults_landed(&evidence).inconclusive.len(), 1);
+        for (kind, unsure) in [("kill-follower", 1), ("crash-install-follower", 0)] {
+            let (stage, role) = (FaultStage::Effective, NodeRole::Follower);
+            evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
+            assert_eq!(faults_landed(&evidence).inconclusive.len(), unsure, "{kind}");
+        }
     }
 
     #[test]

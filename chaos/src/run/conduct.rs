@@ -70,8 +70,7 @@ pub(super) async fn conduct(
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
     }
 
-    let log = LogFile::create(folder).context("making log.bin")?;
-    let collectors = Collectors::start(scenario, cluster, &recorder, folder, log.clone())?;
+    let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     let scenario = &at_its_pace(options, &market, epoch_ms, progress).await.context("finding the cluster's pace")?;
     facts.plan["buyers"] = json!(scenario.buyers());
     let mut aftermath = Aftermath::default();
@@ -310,23 +309,24 @@ struct Collectors {
 }
 
 impl Collectors {
+    /// With the file of the log, for others to add to: they must have dropped it before it is finished.
     fn start(
         scenario: &Scenario,
         cluster: &Arc<Cluster>,
         recorder: &Recorder,
         folder: &RunFolder,
-        log: LogFile,
-    ) -> anyhow::Result<Self> {
+    ) -> anyhow::Result<(Self, LogFile)> {
         let (stop, stopped) = watch::channel(false);
         let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
         let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
         if scenario.bounds.need_footprints() {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
-        let log = tokio::spawn(LogTail::new(log).follow(Arc::clone(cluster), stopped.clone()));
+        let file = LogFile::create(folder).context("making log.bin")?;
+        let log = tokio::spawn(LogTail::new(file.clone()).follow(Arc::clone(cluster), stopped.clone()));
         let tail = EventTail::create(folder).context("making events.bin")?;
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
-        Ok(Self { stop, samples, log, events })
+        Ok((Self { stop, samples, log, events }, file))
     }
 
     async fn stop(self) -> anyhow::Result<(LogTail, EventTail)> {
