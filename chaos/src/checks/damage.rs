@@ -283,6 +283,15 @@ mod tests {
     }
 
     #[test]
+    fn a_wrong_start_that_was_cut_short_excuses_no_other_node_and_no_earlier_end() {
+        for (node, at_ns) in [(3, 15), (2, 5)] {
+            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(CORRUPT), signal: None } }];
+            assert_eq!(proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations, 1, "{node} {at_ns}");
+        }
+    }
+
+    #[test]
     fn who_ends_on_a_failed_or_full_disk_ends_with_the_code_for_that() {
         for kind in ["fail-disk-follower", "fill-disk-follower"] {
             for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
