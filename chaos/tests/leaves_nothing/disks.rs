@@ -11,21 +11,6 @@ use crate::waiting::{Moments, until};
 
 /// Every disk there is, hurt all the time.
 const STALLS: &str = r#"
-name = "stalls"
-hypothesis = "the tool is killed in the middle of it"
-
-[cluster]
-nodes = 3
-
-[phases]
-warm_up = "1s"
-faults = "20s"
-settle = "1s"
-
-[traffic]
-like = "ordinary"
-orders = "50/s"
-
 [[faults.random]]
 kind = "stall-disk-follower"
 count = 8
@@ -104,8 +89,7 @@ fn a_disk_that_stood_still_when_tool_and_watchdog_were_killed_is_thawed_by_heal(
         return;
     }
     let stall = "[[faults.at]]\nkind = \"stall-disk-follower\"\nat = \"100ms\"\nlasts = \"8s\"\n";
-    let (without_faults, _) = STALLS.split_once("[[faults.random]]").unwrap();
-    let mut drill = Drill::start(&format!("{without_faults}{stall}"), None);
+    let mut drill = Drill::start(stall, None);
     drill.until("a disk stood still", Drill::is_frozen);
     Moments::from_printed_seed().wait(100..500);
     drill.kill_both();

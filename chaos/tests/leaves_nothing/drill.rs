@@ -13,6 +13,24 @@ use crate::TOOL;
 use crate::healed::HealedAtTheEnd;
 use crate::killed::Killed;
 
+/// What all of these scenarios begin with.
+const QUIET_DAY: &str = r#"
+name = "killed"
+hypothesis = "the tool is killed in the middle of it"
+
+[cluster]
+nodes = 3
+
+[phases]
+warm_up = "1s"
+faults = "20s"
+settle = "1s"
+
+[traffic]
+like = "ordinary"
+orders = "50/s"
+"#;
+
 /// No node, and deaf: that its standard input closes is nothing to it.
 pub const DEAF: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
 /// No node either, but it ends with its standard input, as one does.
@@ -37,11 +55,12 @@ pub struct Drill {
 }
 
 impl Drill {
-    pub fn start(scenario: &str, program: Option<&str>) -> Self {
+    /// `rest`: of its scenario, the network and the faults.
+    pub fn start(rest: &str, program: Option<&str>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
         let (file, run) = (root.join("scenario.toml"), root.join("run"));
-        std::fs::write(&file, scenario).unwrap();
+        std::fs::write(&file, [QUIET_DAY, rest].concat()).unwrap();
         let said = std::fs::File::create(root.join("said")).unwrap();
         let mut command = Command::new(TOOL);
         command.args(["run", "--seed", "1", "--out"]).args([&run, &file]).current_dir(&root);

@@ -11,21 +11,6 @@ use crate::waiting::{Moments, until};
 
 /// Nodes in control groups of their own.
 const GROUPED: &str = r#"
-name = "grouped"
-hypothesis = "the tool is killed in the middle of it"
-
-[cluster]
-nodes = 3
-
-[phases]
-warm_up = "1s"
-faults = "20s"
-settle = "1s"
-
-[traffic]
-like = "ordinary"
-orders = "50/s"
-
 [[faults.random]]
 kind = "limit-cpu-leader"
 count = 8

@@ -9,21 +9,6 @@ use crate::waiting::{Moments, until};
 
 /// Nodes in namespaces of their own; `BACK_END` is to be replaced.
 const SWITCHED: &str = r#"
-name = "switched"
-hypothesis = "the tool is killed in the middle of it"
-
-[cluster]
-nodes = 3
-
-[phases]
-warm_up = "1s"
-faults = "20s"
-settle = "1s"
-
-[traffic]
-like = "ordinary"
-orders = "50/s"
-
 [network]
 back_end = "BACK_END"
 "#;
