@@ -1,6 +1,9 @@
 //! Whether this node is cut off: for longer than elections take it has heard no leader, or none that hears it and a majority; as
 //! leader, it has heard no majority. Its callers are told at once, to go elsewhere, and do not wait for one: those who come ask here,
 //! those who wait already are told by [`watch`].
+//!
+//! A follower that hears the same leader again is held down for as long as a cut takes to be found out, as routers do with a route
+//! that flaps: whoever came in the moments between two cuts would wait for the second one to show.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -43,8 +46,8 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         Self { metrics, leader_heard, patience, noticed: Mutex::default() }
     }
 
-    /// What was noticed is over then, unless it is the same leader that this node was cut off from: behind a link that flaps, the
-    /// next silence is the same cut, and callers would wait for it to be found out anew each time.
+    /// What was noticed is over then, unless it is the same leader that this node was cut off from, or has only just missed: behind
+    /// a link that flaps, the next silence is the same cut. Callers would wait for it to be found out anew each time, or never.
     fn hears(&self) -> bool {
         let (leads, term) = {
             let metrics = self.metrics.borrow_watched();
@@ -53,10 +56,19 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         let hears = leads || self.leader_heard.within(self.patience);
         if hears {
             let may_flap =
-                |noticed: &Noticed<RT>| !leads && noticed.term == term && noticed.last > noticed.since + self.patience;
+                |noticed: &Noticed<RT>| !leads && noticed.term == term && (self.was_cut(noticed) || self.is_fresh(noticed));
             self.noticed().take_if(|noticed| !may_flap(noticed));
         }
         hears
+    }
+
+    fn was_cut(&self, noticed: &Noticed<RT>) -> bool {
+        noticed.last > noticed.since + self.patience
+    }
+
+    /// The leader has been heard again for less long than a cut takes to be found out.
+    fn is_fresh(&self, noticed: &Noticed<RT>) -> bool {
+        noticed.last.elapsed() < 2 * self.patience
     }
 
     fn noticed(&self) -> MutexGuard<'_, Option<Noticed<RT>>> {
@@ -65,7 +77,7 @@ impl<RT: AsyncRuntime> CutOff<RT> {
 
     pub(super) fn is_so(&self) -> bool {
         if self.hears() {
-            return false;
+            return self.noticed().as_ref().is_some_and(|noticed| self.was_cut(noticed) && self.is_fresh(noticed));
         }
         let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
         let mut noticed = self.noticed();

@@ -275,6 +275,47 @@ fn who_is_cut_off_again_soon_after_and_from_the_same_leader_tells_its_callers_so
     assert_eq!([is_sooner(soon, false), is_sooner(later, false), is_sooner(soon, true)], [true, false, false]);
 }
 
+#[test]
+fn behind_a_link_that_flaps_a_follower_takes_no_callers_until_it_has_been_steady() {
+    let nothing = |_: &mut Swarm| ();
+    play(1, nothing, |cluster, shop| async move {
+        let (leader, _) = leader_and_term(&cluster);
+        let flaps = others(leader)[0];
+        let links = from(flaps).union(&towards(flaps)).copied().collect();
+        cluster.cut(&links, Cut::BlackHole);
+        is_turned_away_after(&cluster, flaps).await;
+        cluster.heal(&links);
+        sleep(3 * ELECTION_TIMEOUT_MAX).await;
+        let (node, _) = cluster.node(flaps).expect("it runs");
+        assert!(node.read(Consistency::Linearizable, A_WHILE).await.is_err(), "it has only just heard its leader again");
+        sleep(CUT_OFF_WITHIN).await;
+        assert!(is_served(&shop, flaps, A_WHILE).await);
+    });
+}
+
+#[test]
+fn silences_that_are_each_too_short_to_be_a_cut_are_one_if_they_follow_each_other() {
+    let is_cut_off = |joined_for: Duration| {
+        let nothing = |_: &mut Swarm| ();
+        play(1, nothing, move |cluster, shop| async move {
+            let (leader, _) = leader_and_term(&cluster);
+            let flaps = others(leader)[0];
+            let links = from(flaps).union(&towards(flaps)).copied().collect();
+            cluster.cut(&links, Cut::BlackHole);
+            sleep(ELECTION_TIMEOUT_MAX * 5 / 2).await;
+            assert!(!is_served(&shop, flaps, ELECTION_TIMEOUT_MAX / 10).await);
+            cluster.heal(&links);
+            sleep(joined_for).await;
+            let (node, _) = cluster.node(flaps).expect("it runs");
+            node.read(Consistency::Linearizable, A_WHILE).await.expect("one short silence is no cut");
+            cluster.cut(&links, Cut::BlackHole);
+            sleep(ELECTION_TIMEOUT_MAX * 5 / 2).await;
+            turns_away_at_once(&cluster, flaps).await
+        })
+    };
+    assert_eq!([is_cut_off(ELECTION_TIMEOUT_MAX), is_cut_off(A_WHILE)], [true, false]);
+}
+
 /// How long a patient read and a patient write wait at a node that has just been cut.
 async fn is_turned_away_after(cluster: &Cluster, node_id: u64) -> Duration {
     const PATIENT: Duration = Duration::from_secs(30);

@@ -2,6 +2,9 @@
 //!
 //! One lazy connection per peer for everything that is small and urgent, one more for snapshots, so that heartbeats never queue
 //! behind them. Connections are made when they are needed and made again when they break; nothing here retries, consensus does.
+//!
+//! The urgent one also counts as broken when its packets are lost for a second. TCP waits twice as long before each retransmission, so a
+//! peer would stay silent behind a cut for as long again as the cut has lasted; a new connection is tried twice a second.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
@@ -12,6 +15,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
+use hyper_util::client::legacy::connect::HttpConnector;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, ConnectError, Request, Response, Status, Streaming};
@@ -91,7 +95,7 @@ pub struct GrpcPeerLink {
 
 impl GrpcPeerLink {
     pub(super) fn new(identity: &ClusterIdentity, node_id: u64, address: &str) -> Self {
-        let (urgent, bulk) = (connect_lazily(address), connect_lazily(address));
+        let (urgent, bulk) = (connect_lazily(address, Some(limits::PEER_UNACKNOWLEDGED_MAX)), connect_lazily(address, None));
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
     }
 
@@ -115,7 +119,7 @@ impl GrpcPeerLink {
         request: crate::proto::raft::AdmitRequest,
         within: Duration,
     ) -> Result<crate::proto::raft::AdmitResponse, Status> {
-        let mut client = connect_lazily(address).map_err(Status::invalid_argument)?;
+        let mut client = connect_lazily(address, None).map_err(Status::invalid_argument)?;
         let mut request = Request::new(request);
         request.set_timeout(within);
         let answer = tokio::time::timeout(within, client.admit(request)).await;
@@ -155,17 +159,21 @@ impl GrpcPeerLink {
     }
 }
 
-fn connect_lazily(address: &str) -> Result<Client, String> {
+/// `unacknowledged_max`: heeded on Linux.
+fn connect_lazily(address: &str, unacknowledged_max: Option<Duration>) -> Result<Client, String> {
+    let mut tcp = HttpConnector::new();
+    tcp.set_nodelay(true);
+    tcp.set_connect_timeout(Some(limits::PEER_CONNECT_TIMEOUT));
+    #[cfg(target_os = "linux")]
+    tcp.set_tcp_user_timeout(unacknowledged_max);
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| format!("{address}: {error}"))?;
     let channel = endpoint
-        .tcp_nodelay(true)
-        .connect_timeout(limits::PEER_CONNECT_TIMEOUT)
         .initial_stream_window_size(limits::HTTP2_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(limits::HTTP2_CONNECTION_WINDOW_BYTES)
         .http2_keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true)
-        .connect_lazy();
+        .connect_with_connector_lazy(tcp);
     Ok(PeerServiceClient::new(channel)
         .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX))
