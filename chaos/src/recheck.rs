@@ -38,7 +38,7 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let reading = lap.ms();
     let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, &scratch, &folder.events())?;
     let replaying = lap.ms();
-    let (mut of_lots, moments) = OfLots::judge(&evidence, &parts, &codes)?;
+    let (mut of_lots, moments) = OfLots::judge(&evidence, &parts.lots, &codes)?;
     evidence.moments = moments;
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);

@@ -16,7 +16,7 @@ use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, Request,
 pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     let mut finding =
         Finding::new("V7", "the provider's books equal the ledger: charges are payments, pay-outs settled refunds");
-    let mut charges: Map<&PaymentName, &ProviderEvent> = Map::default();
+    let mut charges: Map<&PaymentName, &ProviderEvent> = case.lot.map();
     for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted) {
         if charges.insert(&event.payment, event).is_some() {
             let id = &event.payment.payment_id;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Case, Evidence, Finding, Replay, records};
+use super::{Case, Evidence, Finding, Replay};
 use crate::evidence::{Op, Scan, ScanRecords};
 use crate::history::{OrderState, Outcome, PaymentOutcome, Place, Request, WriteAnswer, Written};
 use crate::model::{order_text, series_text};
@@ -12,7 +12,7 @@ fn finding() -> Finding {
     Finding::new("V1", "no acknowledged op is lost, on every replica")
 }
 
-/// Of the lot: what was acknowledged, and every record that is its.
+/// Of the lot: what was acknowledged.
 #[must_use]
 pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
     let mut finding = finding();
@@ -45,22 +45,13 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
             }
         }
     }
-    for (node, scan, seen) in case.scans() {
-        let index = scan.header.applied_index;
-        // Beyond the exported log, there is nothing to compare with.
-        if evidence.log.entry(index).is_some() {
-            let model = case.lot.models.get(&index).unwrap_or(&case.nothing.1);
-            let fault = |fault: String| finding.violated(&[], Some(index), || format!("node {node}: {fault}"));
-            finding.checked += records::compare(model, seen, fault);
-        }
-    }
     for node in lagging {
         finding.unsure(format!("node {node} was scanned before it had everything that was acknowledged"));
     }
     finding
 }
 
-/// What belongs to no order, and which replicas were scanned.
+/// Their records, and which replicas were scanned.
 #[must_use]
 pub fn replicas_are_whole(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
@@ -69,10 +60,7 @@ pub fn replicas_are_whole(evidence: &Evidence, replay: &Replay) -> Finding {
             finding.unsure(format!("node {node} was not scanned"));
         }
     }
-    finding.checked += replay.records_checked;
-    for (node, index, fault) in &replay.record_faults {
-        finding.violated(&[], Some(*index), || format!("node {node}: {fault}"));
-    }
+    finding.merge(replay.records.clone());
     for node in &replay.scans_beyond {
         finding.unsure(format!("node {node} was scanned at an index that the exported log lacks"));
     }
@@ -143,8 +131,8 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
 }
 
 fn issue_lost(records: &ScanRecords, order: [u8; 16], place: Place, answer: &WriteAnswer) -> Option<String> {
-    let text = order_text(order);
-    let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {text} is not there")) };
+    let text = || order_text(order);
+    let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {} is not there", text())) };
     let there = seen.serials.as_ref().map(|serials| (serials.first_number, serials.quantity));
     let issued = match answer {
         WriteAnswer::Recorded { serials, .. } => serials.as_ref().map(|range| (range.first_number, range.quantity)),
@@ -154,7 +142,7 @@ fn issue_lost(records: &ScanRecords, order: [u8; 16], place: Place, answer: &Wri
     // A void is a later step; the serials stay the order's.
     let is_last_step = seen.state == OrderState::Issued && seen.settled == Some(place);
     let kept = (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;
-    (!kept).then(|| format!("order {text} is {:?} with serials {there:?}, was issued {issued:?}", seen.state))
+    (!kept).then(|| format!("order {} is {:?} with serials {there:?}, was issued {issued:?}", text(), seen.state))
 }
 
 #[cfg(test)]

@@ -153,7 +153,9 @@ fn taken<'a>(case: &Case<'a>) -> Map<&'a PaymentName, Taken> {
     let logged = case.lot.commands.iter().filter(is_first);
     let logged = logged.filter_map(|command| of(&command.request, command.place.log_index));
     let accepted = case.lot.ops.iter().filter_map(|op| of(&op.invoke.request, accepted_at(op)?));
-    accepted.chain(logged).collect()
+    let mut taken = case.lot.map();
+    taken.extend(accepted.chain(logged));
+    taken
 }
 
 fn paid_but_no_quota(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Finding) {
@@ -196,7 +198,7 @@ fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
 
 /// Of all payments of an order, one at most is for its stamps; each of the others is owed back.
 fn paid_twice(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Finding) {
-    let mut by_order: Map<OrderId, SmallVec<[&PaymentName; 2]>> = Map::default();
+    let mut by_order: Map<OrderId, SmallVec<[&PaymentName; 2]>> = case.lot.map();
     for (name, payment) in taken {
         by_order.entry(payment.order).or_default().push(name);
     }

@@ -50,7 +50,7 @@ pub type Groups<'a> = Map<NaturalId<'a>, SmallVec<[&'a Op; 2]>>;
 
 #[must_use]
 pub fn groups(ops: &[Op]) -> Groups<'_> {
-    let mut groups: Groups<'_> = Map::with_capacity_and_hasher(ops.len() / 2, Default::default());
+    let mut groups: Groups<'_> = Map::with_capacity_and_hasher(ops.len(), Default::default());
     for op in ops {
         if let Some(id) = NaturalId::of(&op.invoke.request) {
             groups.entry(id).or_default().push(op);

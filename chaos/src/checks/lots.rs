@@ -13,35 +13,37 @@ use super::{
     accounting, books, clocks, durability, effects, idempotence, issued_or_refunded, money, raft, serials, sessions, timeline,
     unknowns, witness,
 };
-use crate::evidence::lots::LOTS_AT_ONCE;
-use crate::evidence::{Lot, ModelRecords, Moment, Parts, Scan, ScanRecords};
+use crate::evidence::lots::STACKS_AT_ONCE;
+use crate::evidence::{Lot, Lots, Moment, Scan, ScanRecords};
 use crate::serial_code::SerialCodes;
 
 /// A lot, ready to be judged.
 pub struct Case<'a> {
     pub evidence: &'a Evidence,
     pub reach: &'a Reach,
+    /// Replicas applied more than was exported.
+    pub log_is_short: bool,
     pub codes: &'a SerialCodes,
     pub lot: &'a Lot,
     pub groups: Groups<'a>,
     /// Every moment at which a serial was shown, in the order of series and number.
     pub sightings: Vec<Sighting>,
-    /// What a replica or the model holds of a lot that it holds nothing of.
-    pub nothing: (ScanRecords, ModelRecords),
+    /// What a replica holds of a lot that it holds nothing of.
+    pub nothing: ScanRecords,
 }
 
 impl<'a> Case<'a> {
     #[must_use]
-    pub fn new(evidence: &'a Evidence, reach: &'a Reach, codes: &'a SerialCodes, lot: &'a Lot) -> Self {
+    pub fn new(evidence: &'a Evidence, reach: &'a Reach, log_is_short: bool, codes: &'a SerialCodes, lot: &'a Lot) -> Self {
         let (groups, sightings) = (idempotence::groups(&lot.ops), Vec::new());
-        let mut case = Self { evidence, reach, codes, lot, groups, sightings, nothing: Default::default() };
+        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, sightings, nothing: ScanRecords::default() };
         case.sightings = serials::sightings(&case);
         case
     }
 
     /// Replicas with different records, each with those of the lot.
     pub fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
-        let of = |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing.0));
+        let of = |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
         self.evidence.distinct_scans().map(of)
     }
 }
@@ -108,26 +110,28 @@ impl OfLots {
     ///
     /// # Errors
     /// What was sorted cannot be read.
-    pub fn judge(evidence: &Evidence, parts: &Parts, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
-        let reach = Reach::of(&evidence.shown);
+    pub fn judge(evidence: &Evidence, lots: &Lots, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
+        let (reach, log_is_short) = (Reach::of(&evidence.shown), witness::log_is_short(evidence));
         let next = AtomicUsize::new(0);
         let judged: Mutex<Vec<(usize, Self)>> = Mutex::default();
         let moments = Mutex::new(vec![None; evidence.calls]);
         let judge_some = || {
             loop {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                if number >= parts.lots {
+                let stack = next.fetch_add(1, Ordering::Relaxed);
+                if stack >= lots.stacks() {
                     return Ok::<_, io::Error>(());
                 }
-                let lot = Lot::read(&parts.pieces, number)?;
-                let of_lot = Self::of(&Case::new(evidence, &reach, codes, &lot));
-                judged.lock().expect(NOBODY_PANICS).push((number, of_lot));
-                let of_ops: Vec<_> = lot.ops.iter().map(|op| (op.nth, Moment::of(op))).collect();
+                let (mut of_stack, mut of_ops) = (Self::default(), Vec::new());
+                lots.read(stack, |lot| {
+                    of_stack.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, lot)));
+                    of_ops.extend(lot.ops.iter().map(|op| (op.nth, Moment::of(op))));
+                })?;
+                judged.lock().expect(NOBODY_PANICS).push((stack, of_stack));
                 let mut moments = moments.lock().expect(NOBODY_PANICS);
                 of_ops.into_iter().for_each(|(nth, moment)| moments[nth as usize] = Some(moment));
             }
         };
-        let workers = std::thread::available_parallelism().map_or(1, usize::from).min(LOTS_AT_ONCE);
+        let workers = std::thread::available_parallelism().map_or(1, usize::from).min(STACKS_AT_ONCE);
         std::thread::scope(|scope| {
             let workers: Vec<_> = (0..workers).map(|_| scope.spawn(judge_some)).collect();
             let results =
@@ -136,9 +140,9 @@ impl OfLots {
         })?;
         let mut judged = judged.into_inner().expect(NOBODY_PANICS);
         // Whoever judged it: a run that is judged twice reads the same.
-        judged.sort_unstable_by_key(|(number, _)| *number);
+        judged.sort_unstable_by_key(|(stack, _)| *stack);
         let mut all = Self::default();
-        judged.into_iter().for_each(|(_, of_lot)| all.merge(of_lot));
+        judged.into_iter().for_each(|(_, of_stack)| all.merge(of_stack));
         let moments = moments.into_inner().expect(NOBODY_PANICS).into_iter();
         Ok((all, moments.map(|moment| moment.expect("every call is in a lot")).collect()))
     }

@@ -164,7 +164,7 @@ pub(super) fn judged(evidence: &Evidence, lot: &Lot, check: impl Fn(&Case) -> Fi
 
 pub(super) fn of_case<T>(evidence: &Evidence, lot: &Lot, look: impl Fn(&Case) -> T) -> T {
     let (reach, codes) = (Reach::of(&evidence.shown), SerialCodes::new(KEY));
-    look(&Case::new(evidence, &reach, &codes, lot))
+    look(&Case::new(evidence, &reach, super::witness::log_is_short(evidence), &codes, lot))
 }
 
 pub(super) fn lot(ops: Vec<Op>) -> Lot {

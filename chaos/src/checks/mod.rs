@@ -48,12 +48,34 @@ pub use finding::{Finding, Violation};
 pub use lots::{Case, OfLots};
 pub use replay::Replay;
 
+use crate::evidence::beside;
 use idempotence::NaturalId;
 use timeline::Acknowledged;
 
 /// Every invariant that is due, in the order of their ids. `watched`: V21; `writes`: in the order in which they were acknowledged.
 #[must_use]
 pub fn check_all(
+    evidence: &Evidence,
+    replay: &Replay,
+    watched: Finding,
+    writes: &[Acknowledged],
+    of_lots: &mut OfLots,
+) -> Vec<Finding> {
+    let (of_run, in_real_time) =
+        beside(|| of_run(evidence, replay, watched, writes, of_lots), || sweep::in_real_time(evidence));
+    // What contradicts a call directly is shown before what it entails.
+    let mut merged = std::mem::take(&mut of_lots.findings);
+    for finding in of_run.into_iter().chain(in_real_time) {
+        match merged.iter_mut().find(|there| there.id == finding.id) {
+            Some(there) => there.merge(finding),
+            None => merged.push(finding),
+        }
+    }
+    merged.sort_by_key(|finding| finding.id[1..].parse::<u32>().unwrap_or(u32::MAX));
+    merged.into_iter().map(Finding::conclude).collect()
+}
+
+fn of_run(
     evidence: &Evidence,
     replay: &Replay,
     watched: Finding,
@@ -80,15 +102,5 @@ pub fn check_all(
     ];
     of_run.extend(growth::nothing_grows(evidence));
     of_run.extend(growth::memory_is_bounded(evidence));
-    of_run.extend(sweep::in_real_time(evidence));
-    // What contradicts a call directly is shown before what it entails.
-    let mut merged = std::mem::take(&mut of_lots.findings);
-    for finding in of_run {
-        match merged.iter_mut().find(|there| there.id == finding.id) {
-            Some(there) => there.merge(finding),
-            None => merged.push(finding),
-        }
-    }
-    merged.sort_by_key(|finding| finding.id[1..].parse::<u32>().unwrap_or(u32::MAX));
-    merged.into_iter().map(Finding::conclude).collect()
+    of_run
 }

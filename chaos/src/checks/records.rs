@@ -1,109 +1,185 @@
 //! The records of a scan, each compared with what the model holds after the same log index.
 
-use std::hash::Hash;
+use std::io;
+use std::ops::Range;
 
+use super::Finding;
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
-use crate::evidence::{ModelRecords, Scan, ScanRecords};
-use crate::hash::Map;
-use crate::history::{Digest, OrderId, OrderSeen, PolicySeen, StampingSeen};
-use crate::model::{Ledger, Order, Policy, Series, order_text, series_code};
+use crate::evidence::{Lots, Scan, Scanned, beside};
+use crate::hash::Set;
+use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
+use crate::model::{Ledger, Order, Series, order_text, series_code};
 use crate::proto::admin;
 
-/// What belongs to no order: series, policies, and the time. Adds to `faults` what differs (node, index, how), and returns how much
-/// was compared.
-pub(super) fn compare_common(ledger: &Ledger, node: u16, scan: &Scan, faults: &mut Vec<(u16, u64, String)>) -> u64 {
-    let mut fault = |text: String| faults.push((node, scan.header.applied_index, text));
-    let policies: Map<u32, Policy> = (1..).zip(ledger.policies.iter().copied()).collect();
-    let seen: Map<u32, PolicySeen> = scan.policies.iter().map(|seen| (seen.version, seen.clone())).collect();
-    compare_kind(
-        &policies,
-        &seen,
-        |version, model, seen| policy_difference(*version, model, seen),
-        |version| format!("policy {version}"),
-        &mut fault,
-    );
+/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there.
+///
+/// # Errors
+/// What was sorted cannot be read.
+pub(super) fn compare(ledger: &Ledger, node: u16, scan: &Scan, lots: &Lots, finding: &mut Finding) -> io::Result<()> {
+    let index = scan.header.applied_index;
+    let compare_some = |stacks: Range<usize>| {
+        let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
+        let mut faults = Faults { finding: &mut finding, node, index };
+        lots.read_records(stacks, node, |records| there.take(records, &mut faults))?;
+        Ok::<_, io::Error>((there, finding))
+    };
+    let half = lots.stacks() / 2;
+    let (first, second) = beside(|| compare_some(0..half), || compare_some(half..lots.stacks()));
+    let ((first, of_first), (second, of_second)) = (first?, second?);
+    finding.merge(of_first);
+    finding.merge(of_second);
+    let mut faults = Faults { finding, node, index };
+    all_is_there(ledger, &[first, second], &mut faults);
+    compare_common(ledger, scan, &mut faults);
+    Ok(())
+}
+
+/// Of one scan.
+struct Faults<'a> {
+    finding: &'a mut Finding,
+    node: u16,
+    index: u64,
+}
+
+impl Faults<'_> {
+    fn add(&mut self, text: impl FnOnce() -> String) {
+        self.finding.violated(&[], Some(self.index), || format!("node {}: {}", self.node, text()));
+    }
+
+    /// Of a record of the scan. `difference`: `None` if the model has no such record.
+    fn scanned(&mut self, difference: Option<Option<&str>>, name: impl FnOnce() -> String) {
+        match difference {
+            None => self.add(|| format!("{} is there and not in the log", name())),
+            Some(Some(field)) => self.add(|| format!("{}: {field} is not what the log makes it", name())),
+            Some(None) => {}
+        }
+    }
+
+    /// Of a record of the model.
+    fn modelled(&mut self, is_there: bool, name: impl FnOnce() -> String) {
+        self.finding.checked += 1;
+        if !is_there {
+            self.add(|| format!("{} is in the log and not there", name()));
+        }
+    }
+}
+
+/// What belongs to no order: series, policies, and the time.
+fn compare_common(ledger: &Ledger, scan: &Scan, faults: &mut Faults) {
+    let policies = || (1..).zip(&ledger.policies);
+    for seen in &scan.policies {
+        let model = policies().find(|(version, _)| *version == seen.version);
+        let difference = model.map(|(version, model)| policy_difference(version, model, seen));
+        faults.scanned(difference, || format!("policy {}", seen.version));
+    }
+    for (version, _) in policies() {
+        faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || format!("policy {version}"));
+    }
+    faults.finding.checked += ledger.series.len() as u64;
     for seen in &scan.series {
         let model = series_code(&seen.series_code).and_then(|code| ledger.series.get(&code));
         if !model.is_some_and(|model| same_series(model, seen)) {
-            fault(format!("series {} is not what the log makes it", seen.series_code));
+            faults.add(|| format!("series {} is not what the log makes it", seen.series_code));
         }
     }
     if scan.series.len() != ledger.series.len() {
-        fault(format!("{} series are there, {} in the log", scan.series.len(), ledger.series.len()));
+        faults.add(|| format!("{} series are there, {} in the log", scan.series.len(), ledger.series.len()));
     }
     let time_ms = scan.header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
-        fault(format!("the ledger's time is {time_ms:?}, the log makes it {}", ledger.now_ms));
+        faults.add(|| format!("the ledger's time is {time_ms:?}, the log makes it {}", ledger.now_ms));
     }
-    (policies.len() + ledger.series.len()) as u64
 }
 
-/// What belongs to the orders of a lot. Tells `fault` what differs, and returns how much was compared.
-pub(super) fn compare(model: &ModelRecords, seen: &ScanRecords, mut fault: impl FnMut(String)) -> u64 {
-    compare_kind(&model.orders, &seen.orders, order_difference_of, |id| format!("order {}", order_text(*id)), &mut fault);
-    compare_kind(
-        &model.payments,
-        &seen.payments,
-        payment_difference,
-        |name| format!("payment {}", name.payment_id),
-        &mut fault,
-    );
-    compare_kind(
-        &model.refunds,
-        &seen.refunds,
-        refund_difference,
-        |name| format!("the refund of payment {}", name.payment_id),
-        &mut fault,
-    );
-    let stampings = stampings(model);
-    compare_kind(
-        &stampings,
-        &seen.stampings,
-        |_, model, seen| (model != seen).then_some("the stamp, its place or its time"),
-        |(order, _)| format!("a stamp of order {} on a document", order_text(*order)),
-        &mut fault,
-    );
-    (model.orders.len() + model.payments.len() + model.refunds.len() + stampings.len()) as u64
+/// Which of the model's records a part of a scan has shown.
+struct There<'a> {
+    ledger: &'a Ledger,
+    /// As they stand in the model: these are millions.
+    orders: Vec<bool>,
+    payments: Vec<bool>,
+    refunds: Set<PaymentName>,
+    stampings: Set<(OrderId, Digest)>,
 }
 
-fn order_difference_of(id: &OrderId, model: &Order, seen: &OrderSeen) -> Option<&'static str> {
-    order_difference(*id, model, seen)
-}
+impl<'a> There<'a> {
+    fn nothing_of(ledger: &'a Ledger) -> Self {
+        let (orders, payments) = (vec![false; ledger.orders.len()], vec![false; ledger.payments.len()]);
+        Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default() }
+    }
 
-/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there.
-fn compare_kind<K: Eq + Hash, M, S>(
-    model: &Map<K, M>,
-    seen: &Map<K, S>,
-    difference: impl Fn(&K, &M, &S) -> Option<&'static str>,
-    name: impl Fn(&K) -> String,
-    fault: &mut impl FnMut(String),
-) {
-    for (key, seen) in seen {
-        match model.get(key) {
-            None => fault(format!("{} is there and not in the log", name(key))),
-            Some(model) => {
-                if let Some(field) = difference(key, model, seen) {
-                    fault(format!("{}: {field} is not what the log makes it", name(key)));
+    fn take(&mut self, records: &[Scanned], faults: &mut Faults) {
+        let Ledger { orders, payments, refunds, .. } = self.ledger;
+        // All are looked up first: a processor waits for the memory of many at once only in a short loop.
+        let row = |record: &Scanned| match record {
+            Scanned::Order(OrderSeen { order, .. }) | Scanned::Stamping(order, ..) => orders.get_index_of(order),
+            Scanned::Payment(seen) => payments.get_index_of(&seen.payment),
+            Scanned::Refund(_) => None,
+        };
+        let rows: Vec<Option<usize>> = records.iter().map(row).collect();
+        for (record, row) in records.iter().zip(rows) {
+            match record {
+                Scanned::Order(seen) => {
+                    let model = row.inspect(|row| self.orders[*row] = true).map(|row| &orders[row]);
+                    faults.scanned(model.map(|model| order_difference(seen.order, model, seen)), || order_name(seen.order));
+                }
+                Scanned::Payment(seen) => {
+                    let (name, model) =
+                        (&seen.payment, row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]));
+                    faults.scanned(model.map(|model| payment_difference(name, model, seen)), || payment_name(name));
+                }
+                Scanned::Refund(seen) => {
+                    let name = &seen.payment;
+                    faults.scanned(refunds.get(name).map(|model| refund_difference(name, model, seen)), || refund_name(name));
+                    self.refunds.insert(name.clone());
+                }
+                Scanned::Stamping(order, document, seen) => {
+                    let model = row.and_then(|row| stampings(&orders[row]).find(|(on, _)| on == document));
+                    let difference = model.map(|(_, model)| (model != *seen).then_some("the stamp, its place or its time"));
+                    faults.scanned(difference, || stamping_name(*order));
+                    self.stampings.insert((*order, *document));
                 }
             }
         }
     }
-    for key in model.keys().filter(|key| !seen.contains_key(*key)) {
-        fault(format!("{} is in the log and not there", name(key)));
+}
+
+fn all_is_there(ledger: &Ledger, parts: &[There], faults: &mut Faults) {
+    for (row, (id, order)) in ledger.orders.iter().enumerate() {
+        faults.modelled(parts.iter().any(|there| there.orders[row]), || order_name(*id));
+        for (document, _) in stampings(order) {
+            faults.modelled(parts.iter().any(|there| there.stampings.contains(&(*id, document))), || stamping_name(*id));
+        }
+    }
+    for (row, name) in ledger.payments.keys().enumerate() {
+        faults.modelled(parts.iter().any(|there| there.payments[row]), || payment_name(name));
+    }
+    for name in ledger.refunds.keys() {
+        faults.modelled(parts.iter().any(|there| there.refunds.contains(name)), || refund_name(name));
     }
 }
 
-/// As a scan would show them.
-fn stampings(model: &ModelRecords) -> Map<(OrderId, Digest), StampingSeen> {
-    let mut stampings = Map::default();
-    for (id, order) in &model.orders {
-        let Some(issued) = &order.issued else { continue };
-        for ((document, stamped), number) in issued.documents.iter().zip(issued.first_number..) {
-            let seen = StampingSeen { series: order.series, number, place: stamped.place, stamped_at_ms: stamped.at_ms };
-            stampings.insert((*id, *document), seen);
-        }
-    }
-    stampings
+fn order_name(id: OrderId) -> String {
+    format!("order {}", order_text(id))
+}
+
+fn payment_name(name: &PaymentName) -> String {
+    format!("payment {}", name.payment_id)
+}
+
+fn refund_name(name: &PaymentName) -> String {
+    format!("the refund of {}", payment_name(name))
+}
+
+fn stamping_name(id: OrderId) -> String {
+    format!("a stamp of {} on a document", order_name(id))
+}
+
+/// As a scan would show them, by their documents.
+fn stampings(order: &Order) -> impl Iterator<Item = (Digest, StampingSeen)> {
+    let numbered = order.issued.iter().flat_map(|issued| issued.documents.iter().zip(issued.first_number..));
+    numbered.map(|((document, stamped), number)| {
+        (*document, StampingSeen { series: order.series, number, place: stamped.place, stamped_at_ms: stamped.at_ms })
+    })
 }
 
 fn same_series(model: &Series, seen: &admin::Series) -> bool {

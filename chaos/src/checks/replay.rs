@@ -1,6 +1,6 @@
 //! The judge's model, run once over the exported log: what each command must have been answered, the sums at the indexes that
 //! samples name, what each read must have shown at the index that it claims to be good for, and what each replica must hold at its
-//! scan's. Commands with their answers, and the model's records, go to the lots.
+//! scan's. Commands with their answers go to the lots.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use super::watched::Watch;
 use super::{Finding, reads, records};
 use crate::evidence::reads::ReadAt;
-use crate::evidence::{Command, Evidence, Expiry, Links, Modelled, Parts, Piece, Scratch, Sorted, Sorter, ahead};
+use crate::evidence::{Command, Evidence, Expiry, Links, Lots, Parts, Piece, Scratch, Sorted, Sorter, ahead};
 use crate::hash::Map;
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
@@ -18,18 +18,17 @@ use crate::serial_code::SerialCodes;
 
 /// Entries that are read ahead at once: each may hold a thousand commands.
 const ENTRIES_AT_ONCE: usize = 8;
-/// Entries that wait to be handed out: the model goes on meanwhile.
-const HANDED_MAX: usize = 256;
-/// Records of the model that are handed out at once.
-const RECORDS_AT_ONCE: usize = 1_024;
+/// Entries are handed out when they have so many commands together.
+const HANDED_COMMANDS: usize = 512;
+/// Hand-overs that wait: the model goes on while a run is written, and the writing while the model answers a list.
+const HANDED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub struct Replay {
     /// After each entry that a sample or a scan names.
     totals: Map<u64, LedgerTotals>,
-    pub records_checked: u64,
-    /// What belongs to no order and is not the model's, in scans: node, index, how.
-    pub record_faults: Vec<(u16, u64, String)>,
+    /// Of V1: the scans beside the model.
+    pub records: Finding,
     /// Nodes whose scan is of an index outside the exported log.
     pub scans_beyond: Vec<u16>,
     pub reads_checked: u64,
@@ -41,18 +40,35 @@ pub struct Replay {
     pub reads_beyond: u64,
 }
 
-/// What follows an execution, on a thread of its own.
-enum Handed {
-    Entry(Executed),
-    Model(u64, Vec<Modelled>),
-}
-
-/// An entry of the log, executed.
+/// An entry of the log, executed. What follows from that is done on a thread of its own.
 pub(super) struct Executed {
     pub(super) log_index: u64,
     pub(super) term: u64,
     pub(super) commands: Vec<(LoggedCommand, Reply)>,
     expired: Vec<(OrderId, Expiry)>,
+}
+
+/// Entries on their way there.
+struct Handed {
+    to: SyncSender<Vec<Executed>>,
+    entries: Vec<Executed>,
+    commands: usize,
+}
+
+impl Handed {
+    fn push(&mut self, executed: Executed) {
+        self.commands += executed.commands.len().max(1);
+        self.entries.push(executed);
+        if self.commands >= HANDED_COMMANDS {
+            self.flush();
+        }
+    }
+
+    fn flush(&mut self) {
+        self.commands = 0;
+        // Whoever takes them has failed otherwise, and says so at its end.
+        let _ = self.to.send(std::mem::take(&mut self.entries));
+    }
 }
 
 impl Replay {
@@ -67,19 +83,19 @@ impl Replay {
         scratch: &Scratch,
         events: &Path,
     ) -> io::Result<(Self, Finding)> {
-        let commands = Sorter::create(scratch, parts.lots)?;
-        let Parts { links, reads, pieces, .. } = parts;
+        let commands = Sorter::create(scratch, parts.lots.count)?;
+        let Parts { links, lots, reads } = parts;
         let links: &Links = links;
-        let (handed, taken) = sync_channel(HANDED_MAX);
+        let (to, taken) = sync_channel(HANDED_MAX);
+        let handed = Handed { to, entries: Vec::new(), commands: 0 };
         let (replay, sorted) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || hand_out(taken, links, commands, Watch::open(events)));
             let entries = evidence.log.read_entries().map(|entries| ahead(scope, ENTRIES_AT_ONCE, entries));
-            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, codes, &handed));
-            drop(handed);
+            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, lots, codes, handed));
             (replay, hand_out.join().expect("it does not panic"))
         });
         let (sorted, watch) = sorted?;
-        pieces.push(sorted);
+        lots.pieces.push(sorted);
         Ok((replay?, watch.finish(&evidence.log)))
     }
 
@@ -87,8 +103,9 @@ impl Replay {
         evidence: &Evidence,
         entries: impl Iterator<Item = io::Result<(u64, Entry)>>,
         reads: &mut crate::evidence::Reads,
+        lots: &Lots,
         codes: &SerialCodes,
-        handed: &SyncSender<Handed>,
+        mut handed: Handed,
     ) -> io::Result<Self> {
         let log = &evidence.log;
         let mut replay = Self::default();
@@ -103,17 +120,17 @@ impl Replay {
             }
             let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
             let expired = expired(&ledger, log_index, &executed);
-            hand(handed, Handed::Entry(Executed { log_index, term, commands: executed, expired }));
+            handed.push(Executed { log_index, term, commands: executed, expired });
             if wanted.contains(&log_index) {
                 replay.totals.insert(log_index, ledger.totals);
             }
             if scanned.contains(&log_index) {
                 for (node, scan) in evidence.distinct_scans().filter(|(_, scan)| scan.header.applied_index == log_index) {
-                    replay.records_checked += records::compare_common(&ledger, node, scan, &mut replay.record_faults);
+                    records::compare(&ledger, node, scan, lots, &mut replay.records)?;
                 }
-                hand_model(&ledger, log_index, handed);
             }
         }
+        handed.flush();
         let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
         while let Some(read) = reads.next_of_all()? {
@@ -163,70 +180,23 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-fn hand_model(ledger: &Ledger, log_index: u64, handed: &SyncSender<Handed>) {
-    let orders = ledger.orders.iter().map(|(id, order)| Modelled::Order(*id, order.clone()));
-    let payments = ledger.payments.iter().map(|(name, payment)| Modelled::Payment(name.clone(), payment.clone()));
-    let refunds = ledger.refunds.iter().map(|(name, refund)| Modelled::Refund(name.clone(), refund.clone()));
-    let mut records = orders.chain(payments).chain(refunds);
-    loop {
-        let some: Vec<Modelled> = records.by_ref().take(RECORDS_AT_ONCE).collect();
-        if some.is_empty() {
-            return;
-        }
-        hand(handed, Handed::Model(log_index, some));
-    }
-}
-
-fn hand(handed: &SyncSender<Handed>, what: Handed) {
-    // Whoever takes it has failed otherwise, and says so at its end.
-    let _ = handed.send(what);
-}
-
 fn hand_out(
-    taken: Receiver<Handed>,
+    taken: Receiver<Vec<Executed>>,
     links: &Links,
     mut lots: Sorter<Piece>,
     mut watch: Watch,
 ) -> io::Result<(Sorted<Piece>, Watch)> {
-    for handed in taken {
-        match handed {
-            Handed::Entry(executed) => {
-                watch.entry(&executed);
-                for (order, expiry) in executed.expired {
-                    lots.put(links.of_order(order), &Piece::Expired(order, expiry))?;
-                }
-                for (offset, (command, reply)) in (0..).zip(executed.commands) {
-                    let LoggedCommand::Client(request) = command else { continue };
-                    let place = Place { log_index: executed.log_index, offset };
-                    let lot = links.of_request(&request).unwrap_or(0);
-                    lots.put(lot, &Piece::Command(Command { place, request, reply }))?;
-                }
-            }
-            Handed::Model(log_index, records) => {
-                for record in records {
-                    let lot = match &record {
-                        Modelled::Order(id, _) => links.of_order(*id),
-                        Modelled::Payment(name, payment) => links.of_payment(name, Some(payment.order)),
-                        Modelled::Refund(name, refund) => links.of_payment(name, Some(refund.order)),
-                    };
-                    lots.put(lot, &Piece::Model(log_index, record))?;
-                }
-            }
+    for executed in taken.into_iter().flatten() {
+        watch.entry(&executed);
+        for (order, expiry) in executed.expired {
+            lots.put(links.of_order(order), &Piece::Expired(order, expiry))?;
+        }
+        for (offset, (command, reply)) in (0..).zip(executed.commands) {
+            let LoggedCommand::Client(request) = command else { continue };
+            let place = Place { log_index: executed.log_index, offset };
+            let lot = links.of_request(&request).unwrap_or(0);
+            lots.put(lot, &Piece::Command(Command { place, request, reply }))?;
         }
     }
     Ok((lots.finish()?, watch))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_entry_of_a_join_token_takes_the_ledgers_time_on_and_a_blank_one_does_not() {
-        let mut ledger = Ledger::default();
-        assert!(execute(&mut ledger, 7, 1_000, Vec::new()).is_empty());
-        assert_eq!(ledger.now_ms, 1_000);
-        execute(&mut ledger, 8, 0, Vec::new());
-        assert_eq!(ledger.now_ms, 1_000);
-    }
 }

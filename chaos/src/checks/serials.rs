@@ -4,6 +4,8 @@
 
 use crate::hash::{Map, Set};
 
+use smallvec::SmallVec;
+
 use super::{Case, Finding};
 use crate::evidence::{Listed, Op, Page};
 use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
@@ -173,7 +175,7 @@ fn named(ops: [u64; 2]) -> Vec<u64> {
 #[must_use]
 pub fn an_order_has_its_serials(case: &Case) -> Finding {
     let mut finding = finding();
-    let mut ranges: Map<OrderId, Sighting> = Map::default();
+    let mut ranges: Map<OrderId, Sighting> = case.lot.map();
     for &sighting in &case.sightings {
         finding.checked += 1;
         if sighting.single {
@@ -340,16 +342,17 @@ enum Phantom {
 
 /// What the tool itself asked for.
 struct Known<'a> {
-    orders: Map<OrderId, Set<u32>>,
+    /// With the quantities that each was placed with.
+    orders: Map<OrderId, SmallVec<[u32; 2]>>,
     series: &'a Map<SeriesCode, (u64, u64)>,
 }
 
 impl<'a> Known<'a> {
     fn of(case: &Case<'a>) -> Self {
-        let mut orders: Map<OrderId, Set<u32>> = Map::default();
+        let mut orders: Map<OrderId, SmallVec<[u32; 2]>> = case.lot.map();
         for op in &case.lot.ops {
             if let Request::PlaceOrder { order, quantity, .. } = op.invoke.request {
-                orders.entry(order).or_default().insert(quantity);
+                orders.entry(order).or_default().push(quantity);
             }
         }
         Self { orders, series: &case.evidence.series }

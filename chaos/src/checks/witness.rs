@@ -55,7 +55,7 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
 }
 
 /// Replicas applied more than was exported: the tool stopped too early, the system did nothing wrong.
-fn log_is_short(evidence: &Evidence) -> bool {
+pub(super) fn log_is_short(evidence: &Evidence) -> bool {
     let scanned = evidence.scans.values().map(|scan| scan.header.applied_index);
     let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
     evidence.log.hole.is_some() || scanned.chain(sampled).max().is_some_and(|applied| evidence.log.last_index() < applied)
@@ -64,7 +64,6 @@ fn log_is_short(evidence: &Evidence) -> bool {
 /// One place, one call; and what stands there is what was asked and answered.
 fn places(case: &Case, finding: &mut Finding) {
     let log = &case.evidence.log;
-    let is_short = log_is_short(case.evidence);
     let mut firsts: Vec<(Place, u64)> = Vec::new();
     let mut beyond = 0;
     for op in &case.lot.ops {
@@ -78,7 +77,7 @@ fn places(case: &Case, finding: &mut Finding) {
                 None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!("{:?} was answered at {place}, where something else stands", op.invoke.request)
                 }),
-                None if is_short => beyond += 1,
+                None if case.log_is_short => beyond += 1,
                 None => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!("it was answered at {place}, and nothing stands there")
                 }),
@@ -126,7 +125,7 @@ fn reads_have_a_mark(case: &Case, finding: &mut Finding) {
 
 /// Who is answered as a replay was executed again: the log has an execution for each such call.
 fn executed_as_often_as_answered(case: &Case, finding: &mut Finding) {
-    if log_is_short(case.evidence) {
+    if case.log_is_short {
         return;
     }
     let mut replays: Map<Place, Vec<u64>> = Map::default();

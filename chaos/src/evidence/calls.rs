@@ -80,8 +80,7 @@ impl<'a> Calls<'a> {
             Record::Return(answer) => return self.take_answer(answer, false),
             Record::LateReturn(answer) => return self.take_answer(answer, true),
             Record::Provider(event) => {
-                let lot = self.links.of_payment(&event.payment, Some(event.order));
-                return self.lots.put(lot, &Piece::Provider(event));
+                return self.lots.put(self.links.of_event(&event), &Piece::Provider(event));
             }
             Record::Fault(event) => self.evidence.faults.push(event),
             Record::Process(event) => self.evidence.processes.push(event),

@@ -9,7 +9,7 @@ use std::path::Path;
 use rustc_hash::FxBuildHasher;
 
 use crate::hash::{Map, Set};
-use crate::history::{HistoryReader, OrderId, PaymentName, Request};
+use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
 
 #[derive(Debug, Default)]
 pub struct Links {
@@ -22,7 +22,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// What calls say of payments. A history that ends in damage is read that far.
+    /// What calls say of payments. Of a damaged history there may be links too many, which cost nothing but balance.
     #[must_use]
     pub fn read(history: &Path, lots: usize) -> Self {
         let mut links = Self { lots, ..Self::default() };
@@ -56,6 +56,15 @@ impl Links {
     #[must_use]
     pub fn of_call(&self, request: &Request) -> Option<usize> {
         if let Request::RecordPayment { order, .. } = request { Some(self.of_order(*order)) } else { self.of_request(request) }
+    }
+
+    /// A notice is where its call is.
+    #[must_use]
+    pub fn of_event(&self, event: &ProviderEvent) -> usize {
+        match event.step {
+            ProviderStep::NoticeSent { .. } | ProviderStep::NoticeAnswered { .. } => self.of_order(event.order),
+            ProviderStep::ChargeAccepted | ProviderStep::PaidOut { .. } => self.of_payment(&event.payment, Some(event.order)),
+        }
     }
 
     /// `None`: it is about no order that it names.

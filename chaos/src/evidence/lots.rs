@@ -2,21 +2,24 @@
 //! known of an order need not hold all orders at once. What belongs to no order is in the first lot.
 
 use std::io;
+use std::ops::Range;
 
 use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
-use super::spill::Sorted;
+use super::spill::{Loaded, Sorted};
 use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{OrderId, OrderSeen, PaymentName, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
-use crate::model::{Order, Payment, Refund, Reply};
+use crate::history::{OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
+use crate::model::Reply;
 
-/// Bytes of a history that make a lot: with all that is derived of it, it fits into a processor's cache, where a dozen checks find it.
-const HISTORY_BYTES: u64 = 1 << 20;
+/// Bytes of a history that make a lot: few, for a dozen checks go over it, which should find it in the processor's cache.
+const HISTORY_BYTES: u64 = 256 << 10;
+/// Neighbours are read from the files together: so many are a stack.
+const STACK_LOTS: usize = 32;
 /// However many processors there are.
-pub const LOTS_AT_ONCE: usize = 2;
-/// Each has a chunk in memory while they are sorted.
-const LOTS_MAX: u64 = 4_096;
+pub const STACKS_AT_ONCE: usize = 2;
+/// Each takes four bytes of memory in each run of a file.
+const LOTS_MAX: u64 = 16_384;
 /// So that a small run, too, is judged in lots: there is one way to judge.
 const LOTS_MIN: u64 = 3;
 
@@ -36,10 +39,6 @@ pub enum Piece {
     Provider(ProviderEvent),
     Command(Command),
     Expired(OrderId, Expiry),
-    /// Of the replica of a node.
-    Scanned(u16, Scanned),
-    /// After a log index.
-    Model(u64, Modelled),
 }
 
 /// What a page of a list showed of one order or payment.
@@ -73,14 +72,6 @@ pub struct Expiry {
     pub window_ms: i64,
 }
 
-/// A record of the judge's own ledger.
-#[derive(Debug)]
-pub enum Modelled {
-    Order(OrderId, Order),
-    Payment(PaymentName, Payment),
-    Refund(PaymentName, Refund),
-}
-
 coded_struct! {
     Listed { op, index, shown }
     Command { place, request, reply }
@@ -90,18 +81,67 @@ coded_struct! {
 coded_enum! {
     Piece {
         1 Call(op), 2 Late(nth, answer), 3 Listed(listed), 4 Provider(event), 5 Command(command), 6 Expired(order, expiry),
-        7 Scanned(node, record), 8 Model(index, record),
     }
     Page { 1 Order(seen), 2 Payment(seen), 3 Refund(seen) }
-    Modelled { 1 Order(id, order), 2 Payment(name, payment), 3 Refund(name, refund) }
 }
 
-/// The judge's ledger after one log index, as far as it is about the lot's orders.
-#[derive(Debug, Default)]
-pub struct ModelRecords {
-    pub orders: Map<OrderId, Order>,
-    pub payments: Map<PaymentName, Payment>,
-    pub refunds: Map<PaymentName, Refund>,
+/// All lots, in their files.
+pub struct Lots {
+    pub count: usize,
+    /// What the parts of the judge sorted, each into a file of its own.
+    pub pieces: Vec<Sorted<Piece>>,
+    /// Each with the node whose replica has it.
+    pub scanned: Sorted<(u16, Scanned)>,
+}
+
+impl Lots {
+    #[must_use]
+    pub fn stacks(&self) -> usize {
+        self.count.div_ceil(STACK_LOTS)
+    }
+
+    /// None, beyond the last stack.
+    fn of_stack(&self, stack: usize) -> Range<usize> {
+        let first = |stack: usize| (stack * STACK_LOTS).min(self.count);
+        first(stack)..first(stack + 1)
+    }
+
+    /// Calls `take` with each lot of a stack.
+    ///
+    /// # Errors
+    /// A file cannot be read.
+    pub fn read(&self, stack: usize, mut take: impl FnMut(&Lot)) -> io::Result<()> {
+        let (numbers, next) = (self.of_stack(stack), self.of_stack(stack + STACKS_AT_ONCE));
+        let pieces = self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
+        let scanned = self.scanned.load(&numbers)?;
+        self.pieces.iter().for_each(|part| part.announce(&next));
+        self.scanned.announce(&next);
+        let mut lot = Lot::default();
+        for number in numbers {
+            lot.clear();
+            lot.read(&pieces, &scanned, number)?;
+            take(&lot);
+        }
+        Ok(())
+    }
+
+    /// Calls `take` with the records of one replica, lot by lot.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn read_records(&self, stacks: Range<usize>, node: u16, mut take: impl FnMut(&[Scanned])) -> io::Result<()> {
+        let mut records = Vec::new();
+        for stack in stacks {
+            let scanned = self.scanned.load(&self.of_stack(stack))?;
+            self.scanned.announce(&self.of_stack(stack + 1));
+            for number in self.of_stack(stack) {
+                records.clear();
+                scanned.read(number, |(of, record)| records.extend((of == node).then_some(record)))?;
+                take(&records);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// One lot, in memory.
@@ -118,29 +158,36 @@ pub struct Lot {
     pub expired: Map<OrderId, Expiry>,
     /// By node; of replicas with the same records, one.
     pub scans: Map<u16, ScanRecords>,
-    /// By log index: those of the scans.
-    pub models: Map<u64, ModelRecords>,
 }
 
 impl Lot {
-    /// From what the parts of the judge sorted, each into a file of its own.
-    ///
-    /// # Errors
-    /// A file cannot be read.
-    pub fn read(parts: &[Sorted<Piece>], number: usize) -> io::Result<Self> {
-        let (mut lot, mut late) = (Self::default(), Vec::new());
-        for part in parts {
-            part.read(number, |piece| lot.take(piece, &mut late))?;
+    /// Its room stays, for the next one.
+    fn clear(&mut self) {
+        let Self { ops, listed, provider, commands, at, expired, scans } = self;
+        ops.clear();
+        listed.clear();
+        provider.clear();
+        commands.clear();
+        at.clear();
+        expired.clear();
+        scans.values_mut().for_each(ScanRecords::clear);
+    }
+
+    fn read(&mut self, pieces: &[Loaded<Piece>], scanned: &Loaded<(u16, Scanned)>, number: usize) -> io::Result<()> {
+        let mut late = Vec::new();
+        for part in pieces {
+            part.read(number, |piece| self.take(piece, &mut late))?;
         }
-        lot.at = lot.commands.iter().enumerate().map(|(at, command)| (command.place, at)).collect();
+        scanned.read(number, |(node, record)| self.scans.entry(node).or_default().take(record))?;
+        self.at.extend(self.commands.iter().enumerate().map(|(at, command)| (command.place, at)));
         // (An op is large: by its key, each is moved once.)
-        lot.ops.sort_by_cached_key(|op| op.nth);
+        self.ops.sort_by_cached_key(|op| op.nth);
         for (nth, answer) in late {
-            if let Ok(at) = lot.ops.binary_search_by_key(&nth, |op| op.nth) {
-                lot.ops[at].answers.push(answer);
+            if let Ok(at) = self.ops.binary_search_by_key(&nth, |op| op.nth) {
+                self.ops[at].answers.push(answer);
             }
         }
-        Ok(lot)
+        Ok(())
     }
 
     fn take(&mut self, piece: Piece, late: &mut Vec<(u32, Answered)>) {
@@ -153,8 +200,6 @@ impl Lot {
             Piece::Expired(order, expiry) => {
                 self.expired.insert(order, expiry);
             }
-            Piece::Scanned(node, record) => self.scans.entry(node).or_default().take(record),
-            Piece::Model(index, record) => self.models.entry(index).or_default().take(record),
         }
     }
 
@@ -163,20 +208,63 @@ impl Lot {
     pub fn at(&self, place: Place) -> Option<&Command> {
         self.at.get(&place).map(|at| &self.commands[*at])
     }
+
+    /// Empty, with room for something of each of the lot's orders: an order takes two calls.
+    #[must_use]
+    pub fn map<K, V>(&self) -> Map<K, V> {
+        Map::with_capacity_and_hasher(self.ops.len() / 2, Default::default())
+    }
 }
 
-impl ModelRecords {
-    fn take(&mut self, record: Modelled) {
-        match record {
-            Modelled::Order(id, order) => {
-                self.orders.insert(id, order);
-            }
-            Modelled::Payment(name, payment) => {
-                self.payments.insert(name, payment);
-            }
-            Modelled::Refund(name, refund) => {
-                self.refunds.insert(name, refund);
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::evidence::{Scratch, Sorter};
+    use crate::history::StampingSeen;
+
+    /// The last stack is not full.
+    const COUNT: u8 = 70;
+
+    /// Lot n has an expiry of order n, and on nodes 1 and 2 a stamp of it, with the node for its number.
+    fn lots(scratch: &Scratch) -> Lots {
+        let count = COUNT.into();
+        let (mut pieces, mut scanned) = (Sorter::create(scratch, count).unwrap(), Sorter::create(scratch, count).unwrap());
+        for lot in (0..COUNT).rev() {
+            let place = Place::default();
+            pieces.put(lot.into(), &Piece::Expired([lot; 16], Expiry { place, window_ms: 0 })).unwrap();
+            for node in [1_u16, 2] {
+                let seen = StampingSeen { series: *b"EM1", number: node.into(), place, stamped_at_ms: 0 };
+                scanned.put(lot.into(), &(node, Scanned::Stamping([lot; 16], [0; 32], seen))).unwrap();
             }
         }
+        Lots { count, pieces: vec![pieces.finish().unwrap()], scanned: scanned.finish().unwrap() }
+    }
+
+    #[test]
+    fn every_lot_is_in_one_stack_and_has_nothing_of_the_lot_before() {
+        let run = tempfile::tempdir().unwrap();
+        let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
+        let mut orders = Vec::new();
+        for stack in 0..lots.stacks() {
+            let take = |lot: &Lot| {
+                orders.extend(lot.expired.keys().map(|order| order[0]));
+                assert_eq!([1, 2].map(|node| lot.scans[&node].stampings.len()), [1, 1]);
+            };
+            lots.read(stack, take).unwrap();
+        }
+        assert!(orders.into_iter().eq(0..COUNT));
+    }
+
+    #[test]
+    fn the_records_of_a_replica_are_all_its_own_and_no_others() {
+        let run = tempfile::tempdir().unwrap();
+        let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
+        let mut shown = Vec::new();
+        let stamp = |record: &Scanned| match record {
+            Scanned::Stamping(order, _, seen) => (order[0], seen.number),
+            other => panic!("{other:?}"),
+        };
+        lots.read_records(0..lots.stacks(), 2, |records| shown.extend(records.iter().map(stamp))).unwrap();
+        assert!(shown.into_iter().eq((0..COUNT).map(|order| (order, 2))));
     }
 }

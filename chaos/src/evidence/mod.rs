@@ -26,11 +26,11 @@ use crate::model::Log;
 pub use ahead::ahead;
 pub use call::{Answered, Op};
 pub use links::Links;
-pub use lots::{Command, Expiry, Listed, Lot, ModelRecords, Modelled, Page, Piece};
+pub use lots::{Command, Expiry, Listed, Lot, Lots, Page, Piece};
 pub use moment::{Asked, Ended, Known, Moment};
 pub use pointed::Pointed;
 pub use reads::Reads;
-pub use scans::{Scan, ScanRecords};
+pub use scans::{Scan, ScanRecords, Scanned};
 pub use spill::{Scratch, Sorted, Sorter};
 
 use calls::Calls;
@@ -79,8 +79,7 @@ pub struct Evidence {
 /// What is sorted, to be judged part by part.
 pub struct Parts {
     pub links: Links,
-    pub lots: usize,
-    pub pieces: Vec<Sorted<Piece>>,
+    pub lots: Lots,
     pub reads: Reads,
 }
 
@@ -108,8 +107,8 @@ impl Evidence {
         evidence.gaps.extend(evidence.log.hole.clone());
         evidence.gaps.extend(scans.gaps);
         evidence.scans = scans.of_nodes;
-        let pieces = vec![calls.finish()?, scanned.finish()?];
-        Ok((evidence, Parts { links, lots, pieces, reads: reads.finish()? }))
+        let lots = Lots { count: lots, pieces: vec![calls.finish()?], scanned: scanned.finish()? };
+        Ok((evidence, Parts { links, lots, reads: reads.finish()? }))
     }
 
     /// One node for each different content: what holds for its records holds for those of the others.

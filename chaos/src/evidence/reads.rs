@@ -94,7 +94,7 @@ impl Reads {
 
     fn open_next(&mut self) -> io::Result<()> {
         let shelf = usize::try_from(self.next_shelf).expect("few");
-        self.shelves.read(shelf, |read| self.sorted.push(read))?;
+        self.shelves.load(&(shelf..shelf + 1))?.read(shelf, |read| self.sorted.push(read))?;
         self.sorted.sort_unstable_by_key(|read| std::cmp::Reverse((read.index, read.op)));
         self.next_shelf += 1;
         Ok(())

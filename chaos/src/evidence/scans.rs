@@ -5,7 +5,6 @@ use std::hash::Hash;
 use std::io;
 
 use super::links::Links;
-use super::lots::Piece;
 use super::spill::Sorter;
 use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
@@ -53,6 +52,15 @@ pub struct ScanRecords {
 }
 
 impl ScanRecords {
+    pub(super) fn clear(&mut self) {
+        let Self { orders, payments, refunds, stampings, doubled } = self;
+        orders.clear();
+        payments.clear();
+        refunds.clear();
+        stampings.clear();
+        doubled.clear();
+    }
+
     pub(super) fn take(&mut self, record: Scanned) {
         let doubled = &mut self.doubled;
         match record {
@@ -94,7 +102,7 @@ pub struct Scans {
 
 impl Scans {
     #[must_use]
-    pub fn read(folder: &RunFolder, nodes: &[u16], links: &Links, lots: &mut Sorter<Piece>) -> Self {
+    pub fn read(folder: &RunFolder, nodes: &[u16], links: &Links, lots: &mut Sorter<(u16, Scanned)>) -> Self {
         let mut scans = Self::default();
         for node in nodes {
             match scans.read_one(folder, *node, links, lots) {
@@ -108,7 +116,7 @@ impl Scans {
     }
 
     /// Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
-    fn read_one(&self, folder: &RunFolder, node: u16, links: &Links, lots: &mut Sorter<Piece>) -> io::Result<Scan> {
+    fn read_one(&self, folder: &RunFolder, node: u16, links: &Links, lots: &mut Sorter<(u16, Scanned)>) -> io::Result<Scan> {
         let mut reader = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?;
         let Some(Item::Header(header)) = reader.next().transpose()?.and_then(|first| first.item) else {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not begin with a header"));
@@ -124,7 +132,7 @@ impl Scans {
                 Item::Policy(policy) => scan.policies.push(wire::policy(&policy)),
                 item => {
                     let record = Scanned::of(item)?;
-                    lots.put(record.lot(links), &Piece::Scanned(node, record))?;
+                    lots.put(record.lot(links), &(node, record))?;
                 }
             }
         }

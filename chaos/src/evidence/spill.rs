@@ -1,20 +1,22 @@
-//! Values that no memory holds at once, sorted into buckets in a file: written one by one, read back a bucket at a time.
+//! Values that no memory holds at once, sorted into buckets in a file: written one by one, read back some buckets at a time.
+//!
+//! An external sort (Knuth, *The Art of Computer Programming*, 5.4): what fills a buffer is written as one run, in the order of the buckets.
+//! So neighbouring buckets are read with one long read of each run, which is what counts where the kernel keeps little of the file.
 //!
 //! The files lie beside the run while it is judged, and are gone after it. They are this judge's own, so they carry no checksum: who
 //! else judges the run waits.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::marker::PhantomData;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use crate::history::coded::Coded;
 
-/// A bucket's values go to the file when they are so many bytes.
-const CHUNK_BYTES: usize = 12 * 1024;
-/// Chunks are written so many bytes at once.
-const BUFFER_BYTES: usize = 1 << 20;
+/// Values go to the file when they are so many bytes; a sorter holds twice as many.
+const RUN_BYTES: usize = if cfg!(test) { 1 << 10 } else { 16 << 20 };
 
 /// A folder for such files, gone when dropped.
 #[derive(Debug)]
@@ -54,57 +56,74 @@ impl Drop for Scratch {
     }
 }
 
-/// Where whole values of one bucket stand in the file.
-#[derive(Debug, Clone, Copy)]
-struct Chunk {
+/// Whole values in the order of their buckets, and within each in the order in which they were put.
+#[derive(Debug)]
+struct Run {
     at_byte: u64,
-    bytes: usize,
+    /// Where in it each bucket begins, and the last one ends.
+    bounds: Vec<u32>,
 }
 
-/// Writes values of one kind. All buckets share a file: there may be more of them than a process has descriptors.
+impl Run {
+    /// Where in it these are.
+    fn of(&self, buckets: &Range<usize>) -> Range<usize> {
+        self.bounds[buckets.start] as usize..self.bounds[buckets.end] as usize
+    }
+}
+
+/// Writes values of one kind.
 pub struct Sorter<T> {
-    file: BufWriter<File>,
+    sorted: Sorted<T>,
+    buckets: usize,
     file_bytes: u64,
-    /// By bucket, as `chunks`.
-    unwritten: Vec<Vec<u8>>,
-    chunks: Vec<Vec<Chunk>>,
-    value: Vec<u8>,
-    of: PhantomData<T>,
+    unwritten: Vec<u8>,
+    /// Of each value in `unwritten`, its bucket and its bytes.
+    values: Vec<(u32, u32)>,
+    run: Vec<u8>,
 }
 
 impl<T: Coded> Sorter<T> {
     /// # Errors
     /// The file cannot be made.
     pub fn create(scratch: &Scratch, buckets: usize) -> io::Result<Self> {
-        let file = BufWriter::with_capacity(BUFFER_BYTES, tempfile::tempfile_in(scratch.path())?);
-        let (unwritten, chunks) = (vec![Vec::new(); buckets], vec![Vec::new(); buckets]);
-        Ok(Self { file, file_bytes: 0, unwritten, chunks, value: Vec::new(), of: PhantomData })
+        let sorted = Sorted { file: tempfile::tempfile_in(scratch.path())?, runs: Vec::new(), of: PhantomData };
+        Ok(Self { sorted, buckets, file_bytes: 0, unwritten: Vec::new(), values: Vec::new(), run: Vec::new() })
     }
 
     /// # Errors
     /// The file cannot be written.
     pub fn put(&mut self, bucket: usize, value: &T) -> io::Result<()> {
-        self.value.clear();
-        value.put(&mut self.value);
-        self.unwritten[bucket].extend_from_slice(&self.value);
-        if self.unwritten[bucket].len() < CHUNK_BYTES { Ok(()) } else { self.write(bucket) }
+        let before = self.unwritten.len();
+        value.put(&mut self.unwritten);
+        let short = |number| u32::try_from(number).expect("buckets and values are bounded");
+        self.values.push((short(bucket), short(self.unwritten.len() - before)));
+        if self.unwritten.len() < RUN_BYTES { Ok(()) } else { self.write_run() }
     }
 
-    fn write(&mut self, bucket: usize) -> io::Result<()> {
-        let bytes = &mut self.unwritten[bucket];
-        self.file.write_all(bytes)?;
-        self.chunks[bucket].push(Chunk { at_byte: self.file_bytes, bytes: bytes.len() });
-        self.file_bytes += bytes.len() as u64;
-        bytes.clear();
+    /// By a counting sort.
+    fn write_run(&mut self) -> io::Result<()> {
+        let mut bounds = vec![0; self.buckets + 1];
+        self.values.iter().for_each(|(bucket, bytes)| bounds[*bucket as usize + 1] += bytes);
+        (0..self.buckets).for_each(|bucket| bounds[bucket + 1] += bounds[bucket]);
+        let (mut ends, mut rest) = (bounds.clone(), self.unwritten.as_slice());
+        self.run.resize(rest.len(), 0);
+        for (bucket, bytes) in self.values.drain(..) {
+            let (end, value) = (&mut ends[bucket as usize], rest.split_off(..bytes as usize).expect("it was put"));
+            self.run[*end as usize..][..value.len()].copy_from_slice(value);
+            *end += bytes;
+        }
+        self.unwritten.clear();
+        self.sorted.file.write_all(&self.run)?;
+        self.sorted.runs.push(Run { at_byte: self.file_bytes, bounds });
+        self.file_bytes += self.run.len() as u64;
         Ok(())
     }
 
     /// # Errors
     /// The file cannot be written.
     pub fn finish(mut self) -> io::Result<Sorted<T>> {
-        (0..self.chunks.len()).try_for_each(|bucket| self.write(bucket))?;
-        let file = self.file.into_inner().map_err(io::IntoInnerError::into_error)?;
-        Ok(Sorted { file, chunks: self.chunks, of: PhantomData })
+        self.write_run()?;
+        Ok(self.sorted)
     }
 }
 
@@ -112,21 +131,60 @@ impl<T: Coded> Sorter<T> {
 #[derive(Debug)]
 pub struct Sorted<T> {
     file: File,
-    chunks: Vec<Vec<Chunk>>,
-    of: PhantomData<T>,
+    runs: Vec<Run>,
+    of: PhantomData<fn() -> T>,
 }
 
 impl<T: Coded> Sorted<T> {
-    /// Calls `take` with each value of a bucket, in the order in which they were put.
+    /// Has the kernel begin to read these, which are wanted soon.
+    pub fn announce(&self, buckets: &Range<usize>) {
+        for run in &self.runs {
+            let bytes = run.of(buckets);
+            will_need(&self.file, run.at_byte + bytes.start as u64, bytes.len());
+        }
+    }
+
+    /// # Errors
+    /// The file cannot be read.
+    pub fn load(&self, buckets: &Range<usize>) -> io::Result<Loaded<'_, T>> {
+        let of_run = |run: &Run| {
+            let at = run.of(buckets);
+            let mut bytes = vec![0; at.len()];
+            self.file.read_exact_at(&mut bytes, run.at_byte + at.start as u64).map(|()| (at.start, bytes))
+        };
+        Ok(Loaded { sorted: self, parts: self.runs.iter().map(of_run).collect::<io::Result<_>>()? })
+    }
+}
+
+#[cfg(target_os = "linux")]
+fn will_need(file: &File, at_byte: u64, bytes: usize) {
+    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+    // No bytes would mean all.
+    if let (Ok(at_byte), Ok(bytes @ 1..)) = (at_byte.try_into(), bytes.try_into()) {
+        // A hint: without it, they are read when they are wanted.
+        let _ = posix_fadvise(file, at_byte, bytes, PosixFadviseAdvice::POSIX_FADV_WILLNEED);
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn will_need(_: &File, _: u64, _: usize) {}
+
+/// The bytes of neighbouring buckets, in memory.
+pub struct Loaded<'a, T> {
+    sorted: &'a Sorted<T>,
+    /// Of each run, with where in it they begin.
+    parts: Vec<(usize, Vec<u8>)>,
+}
+
+impl<T: Coded> Loaded<'_, T> {
+    /// Calls `take` with each value of one of the buckets, in the order in which they were put.
     ///
     /// # Errors
-    /// The file cannot be read, or is not what was written.
+    /// The file is not what was written.
     pub fn read(&self, bucket: usize, mut take: impl FnMut(T)) -> io::Result<()> {
-        let mut bytes = Vec::new();
-        for chunk in &self.chunks[bucket] {
-            bytes.resize(chunk.bytes, 0);
-            self.file.read_exact_at(&mut bytes, chunk.at_byte)?;
-            let mut rest = bytes.as_slice();
+        for (run, (from, bytes)) in self.sorted.runs.iter().zip(&self.parts) {
+            let at = run.of(&(bucket..bucket + 1));
+            let mut rest = &bytes[at.start - from..at.end - from];
             while !rest.is_empty() {
                 take(T::get(&mut rest).map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed.0))?);
             }
@@ -141,17 +199,22 @@ mod tests {
 
     #[test]
     fn each_bucket_gives_its_values_back_in_their_order() {
-        const VALUES: u64 = 10 * CHUNK_BYTES as u64;
+        const VALUES: u64 = 10 * RUN_BYTES as u64;
         let run = tempfile::tempdir().unwrap();
         let scratch = Scratch::create(run.path().join("judging")).unwrap();
         let mut sorter = Sorter::create(&scratch, 3).unwrap();
         let bucket_of = |value: u64| if value.is_multiple_of(3) { 0 } else { 2 };
         (0..VALUES).for_each(|value| sorter.put(bucket_of(value), &value).unwrap());
         let sorted = sorter.finish().unwrap();
-        for bucket in 0..3 {
-            let mut values = Vec::new();
-            sorted.read(bucket, |value| values.push(value)).unwrap();
-            assert!((0..VALUES).filter(|value| bucket_of(*value) == bucket).eq(values), "bucket {bucket}");
+        assert!(sorted.runs.len() > 1);
+        for buckets in [0..3, 0..1, 1..3, 2..3] {
+            sorted.announce(&buckets);
+            let loaded = sorted.load(&buckets).unwrap();
+            for bucket in buckets {
+                let mut values = Vec::new();
+                loaded.read(bucket, |value| values.push(value)).unwrap();
+                assert!((0..VALUES).filter(|value| bucket_of(*value) == bucket).eq(values), "bucket {bucket}");
+            }
         }
     }
 

@@ -6,8 +6,6 @@ use smallvec::SmallVec;
 
 use super::record::Text;
 
-/// Seven bits a byte.
-const INTEGER_BYTES_MAX: usize = 10;
 /// Values for which a list makes room before they are there: a damaged count must run out of bytes, not of memory.
 const ROOM_MAX: usize = 64;
 
@@ -23,7 +21,9 @@ pub trait Coded: Sized {
     fn get(input: &mut &[u8]) -> Decoded<Self>;
 }
 
+/// Seven bits a byte, the lowest first; the eighth says that more follow (LEB128).
 impl Coded for u64 {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         let mut rest = *self;
         while rest >= 0x80 {
@@ -33,18 +33,16 @@ impl Coded for u64 {
         out.push(rest.to_le_bytes()[0]);
     }
 
-    #[inline]
+    /// A history has a billion of them: a call costs more than most.
+    #[inline(always)]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        let (bytes, mut value) = (*input, 0);
-        for (at, &byte) in bytes.iter().enumerate().take(INTEGER_BYTES_MAX) {
-            let bits = Self::from(byte & 0x7f);
-            // Of the last byte, one bit is left.
-            if at + 1 == INTEGER_BYTES_MAX && bits > 1 {
-                break;
-            }
-            value |= bits << (7 * at);
-            if byte & 0x80 == 0 {
-                *input = &bytes[at + 1..];
+        let (mut value, mut rest) = (0, *input);
+        for shift in (0..Self::BITS).step_by(7) {
+            let Some((&byte, behind)) = rest.split_first() else { break };
+            (value, rest) = (value | Self::from(byte & 0x7f) << shift, behind);
+            // Of the tenth byte, one bit is left.
+            if byte < if shift == Self::BITS - 1 { 2 } else { 0x80 } {
+                *input = rest;
                 return Ok(value);
             }
         }
@@ -234,6 +232,7 @@ macro_rules! coded_struct {
                 $(self.$field.put(out);)*
             }
 
+            #[inline]
             fn get(input: &mut &[u8]) -> Decoded<Self> {
                 Ok(Self { $($field: Coded::get(input)?),* })
             }
@@ -270,3 +269,23 @@ macro_rules! coded_enum {
 }
 
 pub(crate) use {coded_enum, coded_struct};
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_integer_of_any_length_is_read_whole_or_not_at_all() {
+        for value in (0..u64::BITS).flat_map(|bits| [(1 << bits) - 1, 1 << bits, u64::MAX >> bits]) {
+            let mut bytes = Vec::new();
+            value.put(&mut bytes);
+            assert!(u64::get(&mut &bytes[..bytes.len() - 1]).is_err(), "{value}, cut");
+            bytes.push(0xff);
+            let mut input = bytes.as_slice();
+            assert_eq!((u64::get(&mut input), input), (Ok(value), &[0xff][..]));
+        }
+        for tenth in [2, 0x80] {
+            assert!(u64::get(&mut [&[0xff; 9][..], &[tenth, 0]].concat().as_slice()).is_err(), "more than 64 bits");
+        }
+    }
+}

@@ -55,20 +55,22 @@ impl<R: Read> HistoryReader<R> {
     }
 
     fn read_one(&mut self) -> Result<Option<Record>, HistoryError> {
-        if !self.read_body()? {
-            return Ok(None);
+        let Some(checksum) = self.read_body()? else { return Ok(None) };
+        if crc32fast::hash(&self.body) != checksum {
+            return Err(self.damaged("its checksum differs"));
         }
         let record = codec::decode(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
         self.step();
         Ok(Some(record))
     }
 
-    /// Skips to the next call that records a payment; quicker than to read all records for it.
+    /// Skips to the next call that records a payment; quicker than to read all records for it. Checksums are not looked at: of a
+    /// damaged history it may tell what the iterator does not.
     ///
     /// # Errors
     /// As of the iterator.
     pub fn next_recorded_payment(&mut self) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
-        while self.read_body()? {
+        while self.read_body()?.is_some() {
             let found = codec::recorded_payment(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
             self.step();
             if found.is_some() {
@@ -78,11 +80,11 @@ impl<R: Read> HistoryReader<R> {
         Ok(None)
     }
 
-    /// Fills `body` with the next record's bytes; false at the end.
-    fn read_body(&mut self) -> Result<bool, HistoryError> {
+    /// Fills `body` with the next record's bytes, and returns the checksum that they must have; `None` at the end.
+    fn read_body(&mut self) -> Result<Option<u32>, HistoryError> {
         let mut head = [0; FRAME_BYTES];
         match read_up_to(&mut self.input, &mut head)? {
-            0 => return Ok(false),
+            0 => return Ok(None),
             FRAME_BYTES => {}
             _ => return Err(self.torn()),
         }
@@ -95,10 +97,7 @@ impl<R: Read> HistoryReader<R> {
         if read_up_to(&mut self.input, &mut self.body)? < self.body.len() {
             return Err(self.torn());
         }
-        if crc32fast::hash(&self.body) != checksum {
-            return Err(self.damaged("its checksum differs"));
-        }
-        Ok(true)
+        Ok(Some(checksum))
     }
 
     /// Behind the record in `body`.

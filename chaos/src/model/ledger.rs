@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::log::LoggedCommand;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::hash::{Map, Table};
-use crate::history::coded::{Coded, Decoded, coded_struct};
 use crate::history::{
     Digest, LedgerTotals, OrderId, OrderState, PaymentName, PaymentOutcome, Place, RefundReason, Request, SeriesCode, Text,
 };
@@ -334,14 +333,6 @@ impl Ledger {
         }
         due
     }
-}
-
-coded_struct! {
-    Settled { place, at_ms }
-    Order { account, series, quantity, amount_idr, placed, placed_at_ms, expires_at_ms, state, settled, issued }
-    Issued { first_number, paid_by, at_ms, documents }
-    Payment { order, amount_idr, outcome, recorded, recorded_at_ms }
-    Refund { order, amount_idr, reason, due, settled }
 }
 
 #[cfg(test)]
