@@ -247,7 +247,7 @@ pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// To a peer; on one network a connection stands after a millisecond.
 pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// What a peer's machine has not acknowledged for so long ends the connection (`TCP_USER_TIMEOUT`, RFC 5482): two retransmissions on one
-/// network.
+/// network. So does a peer that stands still for so long with a full buffer.
 pub const PEER_UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(1);
 /// To take one member into a new cluster: a connection and a small write. Shorter than `CLI_ATTEMPT_TIMEOUT`.
 pub const JOIN_WITHIN: Duration = Duration::from_secs(2);

@@ -3,7 +3,8 @@
 //! those who wait already are told by [`watch`].
 //!
 //! A follower that hears the same leader again is held down for as long as a cut takes to be found out, as routers do with a route
-//! that flaps: whoever came in the moments between two cuts would wait for the second one to show.
+//! that flaps: whoever came in the moments between two cuts would wait for the second one to show. Two short silences
+//! in a row count as a cut, also where they were stalls of a process: it costs callers an attempt at another node.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -75,14 +76,18 @@ impl<RT: AsyncRuntime> CutOff<RT> {
         self.noticed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn is_held_down(&self) -> bool {
+        self.noticed().as_ref().is_some_and(|noticed| self.was_cut(noticed) && self.is_fresh(noticed))
+    }
+
     pub(super) fn is_so(&self) -> bool {
         if self.hears() {
-            return self.noticed().as_ref().is_some_and(|noticed| self.was_cut(noticed) && self.is_fresh(noticed));
+            return self.is_held_down();
         }
         let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
         let mut noticed = self.noticed();
         // One that nobody noticed for as long as a call waits may have been two.
-        let is_one = |noticed: &&Noticed<RT>| noticed.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT;
+        let is_one = |noticed: &&Noticed<RT>| noticed.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_fresh(noticed);
         let (since, term) = noticed.as_ref().filter(is_one).map_or((now, term), |noticed| (noticed.since, noticed.term));
         *noticed = Some(Noticed { since, last: now, term });
         since.elapsed() > self.patience

@@ -63,7 +63,7 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) low_disks: Arc<LowDisks>,
     pub(super) links: Arc<Links<P>>,
     pub(super) ledgers: Ledgers,
-    cut_off: Arc<CutOff<RT>>,
+    pub(super) cut_off: Arc<CutOff<RT>>,
     /// A change of the membership is under way.
     pub(super) changing_members: Arc<AtomicBool>,
     pub(super) draining: Arc<Draining>,

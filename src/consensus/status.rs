@@ -90,7 +90,8 @@ where
     }
 
     /// There is a leader, as far as this node can tell. As leader: it hears a majority. Otherwise: within the time after which it
-    /// stands for election itself it has heard the leader, and the leader it and a majority.
+    /// stands for election itself it has heard the leader, and the leader it and a majority; after a cut, for long enough
+    /// to take callers again.
     #[must_use]
     pub fn hears_leader(&self) -> bool {
         self.hears_leader_of(&self.inner.raft.metrics().borrow_watched())
@@ -102,7 +103,7 @@ where
             None => false,
             Some(leader) if leader == metrics.id => hears_a_majority(metrics, election_timeout_max),
             // The leader's lease, then the longest wait of an election.
-            Some(_) => self.inner.leader_heard.within(2 * election_timeout_max),
+            Some(_) => self.inner.leader_heard.within(2 * election_timeout_max) && !self.inner.cut_off.is_held_down(),
         }
     }
 

@@ -288,8 +288,9 @@ fn behind_a_link_that_flaps_a_follower_takes_no_callers_until_it_has_been_steady
         sleep(3 * ELECTION_TIMEOUT_MAX).await;
         let (node, _) = cluster.node(flaps).expect("it runs");
         assert!(node.read(Consistency::Linearizable, A_WHILE).await.is_err(), "it has only just heard its leader again");
+        assert!(!node.hears_leader(), "and does not say that it is ready");
         sleep(CUT_OFF_WITHIN).await;
-        assert!(is_served(&shop, flaps, A_WHILE).await);
+        assert!(node.hears_leader() && is_served(&shop, flaps, A_WHILE).await);
     });
 }
 

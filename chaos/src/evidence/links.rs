@@ -22,7 +22,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// What calls say of payments. Of a damaged history there may be links too many, which cost nothing but balance.
+    /// What calls say of payments. Of a damaged history, those that are whole may count.
     #[must_use]
     pub fn read(history: &Path, lots: usize) -> Self {
         let mut links = Self { lots, ..Self::default() };

@@ -14,8 +14,8 @@ use crate::model::Reply;
 
 /// Bytes of a history that make a lot: few, for a dozen checks go over it, which should find it in the processor's cache.
 const HISTORY_BYTES: u64 = 256 << 10;
-/// Neighbours are read from the files together: so many are a stack.
-const STACK_LOTS: usize = 32;
+/// Neighbours are read from the files together: at most so many are a stack.
+const STACK_LOTS_MAX: usize = 32;
 /// However many processors there are.
 pub const STACKS_AT_ONCE: usize = 2;
 /// Each takes four bytes of memory in each run of a file.
@@ -97,12 +97,17 @@ pub struct Lots {
 impl Lots {
     #[must_use]
     pub fn stacks(&self) -> usize {
-        self.count.div_ceil(STACK_LOTS)
+        self.count.div_ceil(self.stack_lots())
+    }
+
+    /// A small run, too, has several stacks.
+    fn stack_lots(&self) -> usize {
+        self.count.div_ceil(STACKS_AT_ONCE).min(STACK_LOTS_MAX)
     }
 
     /// None, beyond the last stack.
     fn of_stack(&self, stack: usize) -> Range<usize> {
-        let first = |stack: usize| (stack * STACK_LOTS).min(self.count);
+        let first = |stack: usize| (stack * self.stack_lots()).min(self.count);
         first(stack)..first(stack + 1)
     }
 

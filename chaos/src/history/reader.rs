@@ -56,26 +56,26 @@ impl<R: Read> HistoryReader<R> {
 
     fn read_one(&mut self) -> Result<Option<Record>, HistoryError> {
         let Some(checksum) = self.read_body()? else { return Ok(None) };
-        if crc32fast::hash(&self.body) != checksum {
-            return Err(self.damaged("its checksum differs"));
-        }
+        self.verify(checksum)?;
         let record = codec::decode(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
         self.step();
         Ok(Some(record))
     }
 
-    /// Skips to the next call that records a payment; quicker than to read all records for it. Checksums are not looked at: of a
-    /// damaged history it may tell what the iterator does not.
+    /// Skips to the next call that records a payment; quicker than to read all records for it. Only its own checksum is
+    /// looked at: it may be one behind damage, which the iterator does not get to.
     ///
     /// # Errors
     /// As of the iterator.
     pub fn next_recorded_payment(&mut self) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
-        while self.read_body()?.is_some() {
+        while let Some(checksum) = self.read_body()? {
             let found = codec::recorded_payment(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
-            self.step();
             if found.is_some() {
+                self.verify(checksum)?;
+                self.step();
                 return Ok(found);
             }
+            self.step();
         }
         Ok(None)
     }
@@ -98,6 +98,10 @@ impl<R: Read> HistoryReader<R> {
             return Err(self.torn());
         }
         Ok(Some(checksum))
+    }
+
+    fn verify(&self, checksum: u32) -> Result<(), HistoryError> {
+        if crc32fast::hash(&self.body) == checksum { Ok(()) } else { Err(self.damaged("its checksum differs")) }
     }
 
     /// Behind the record in `body`.
@@ -144,15 +148,19 @@ fn read_up_to(input: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{HistoryWriter, Phase, RunClock};
+    use super::super::{HistoryWriter, Invoke, OpId, Phase, Purpose, Request, RunClock};
     use super::*;
 
     fn a_history_of(records: u64) -> Vec<u8> {
+        written((0..records).map(|at_ns| Record::Phase { at_ns, phase: Phase::Faults }))
+    }
+
+    fn written(records: impl IntoIterator<Item = Record>) -> Vec<u8> {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("history.bin");
         let (writer, recorder) = HistoryWriter::create(&path, RunClock::start()).unwrap();
-        for at_ns in 0..records {
-            recorder.record(Record::Phase { at_ns, phase: Phase::Faults }).unwrap();
+        for record in records {
+            recorder.record(record).unwrap();
         }
         drop(recorder);
         writer.finish().unwrap();
@@ -183,6 +191,22 @@ mod tests {
             if !is_whole {
                 assert!(matches!(read.last(), Some(Err(HistoryError::Torn { .. }))), "cut at {length}");
             }
+        }
+    }
+
+    #[test]
+    fn a_payment_with_a_flipped_bit_is_never_taken_for_one_of_another_order() {
+        let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
+        let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000 };
+        let purpose = Purpose::Traffic;
+        let invoke = Invoke { op: OpId(1), at_ns: 0, intended_ns: 0, session: 1, node: 1, purpose, batch: 0, request };
+        let clean = written([Record::Invoke(invoke)]);
+        let found = |bytes: &[u8]| HistoryReader::new(bytes).unwrap().next_recorded_payment().ok().flatten();
+        assert_eq!(found(&clean), Some((payment, [7; 16])));
+        for position in MAGIC.len()..clean.len() {
+            let mut bytes = clean.clone();
+            bytes[position] ^= 1;
+            assert_eq!(found(&bytes), None, "byte {position}");
         }
     }
 

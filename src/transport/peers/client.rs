@@ -3,7 +3,7 @@
 //! One lazy connection per peer for everything that is small and urgent, one more for snapshots, so that heartbeats never queue
 //! behind them. Connections are made when they are needed and made again when they break; nothing here retries, consensus does.
 //!
-//! The urgent one also counts as broken when its packets are lost for a second. TCP waits twice as long before each retransmission, so a
+//! The urgent one also counts as broken when nothing of it is taken for a second. TCP waits twice as long before each retransmission, so a
 //! peer would stay silent behind a cut for as long again as the cut has lasted; a new connection is tried twice a second.
 
 use std::collections::{HashMap, VecDeque};
@@ -366,7 +366,7 @@ mod tests {
     #[tokio::test]
     async fn unreachable_is_what_was_never_sent() {
         let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
-        let mut client = connect_lazily(&closed.to_string()).expect("an address");
+        let mut client = connect_lazily(&closed.to_string(), None).expect("an address");
         let status = client.vote(VoteRequest::default()).await.expect_err("nobody listens");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }
