@@ -7,7 +7,7 @@
 //! else judges the run waits.
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::marker::PhantomData;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
@@ -100,20 +100,21 @@ impl<T: Coded> Sorter<T> {
         if self.unwritten.len() < RUN_BYTES { Ok(()) } else { self.write_run() }
     }
 
-    /// By a counting sort.
+    /// By a counting sort. If it fails, nothing is forgotten: a file is never finished without values that were put.
     fn write_run(&mut self) -> io::Result<()> {
         let mut bounds = vec![0; self.buckets + 1];
         self.values.iter().for_each(|(bucket, bytes)| bounds[*bucket as usize + 1] += bytes);
         (0..self.buckets).for_each(|bucket| bounds[bucket + 1] += bounds[bucket]);
         let (mut ends, mut rest) = (bounds.clone(), self.unwritten.as_slice());
         self.run.resize(rest.len(), 0);
-        for (bucket, bytes) in self.values.drain(..) {
+        for (bucket, bytes) in self.values.iter().copied() {
             let (end, value) = (&mut ends[bucket as usize], rest.split_off(..bytes as usize).expect("it was put"));
             self.run[*end as usize..][..value.len()].copy_from_slice(value);
             *end += bytes;
         }
+        self.sorted.file.write_all_at(&self.run, self.file_bytes)?;
         self.unwritten.clear();
-        self.sorted.file.write_all(&self.run)?;
+        self.values.clear();
         self.sorted.runs.push(Run { at_byte: self.file_bytes, bounds });
         self.file_bytes += self.run.len() as u64;
         Ok(())
@@ -216,6 +217,18 @@ mod tests {
                 assert!((0..VALUES).filter(|value| bucket_of(*value) == bucket).eq(values), "bucket {bucket}");
             }
         }
+    }
+
+    #[test]
+    fn a_run_that_could_not_be_written_is_not_lost() {
+        let run = tempfile::tempdir().unwrap();
+        let mut sorter = Sorter::create(&Scratch::create(run.path().join("judging")).unwrap(), 1).unwrap();
+        let writable = std::mem::replace(&mut sorter.sorted.file, File::open("/dev/null").unwrap());
+        let failed_at = (0..RUN_BYTES as u64).find(|value| sorter.put(0, value).is_err()).expect("a run is full");
+        sorter.sorted.file = writable;
+        let mut values = Vec::new();
+        sorter.finish().unwrap().load(&(0..1)).unwrap().read(0, |value| values.push(value)).unwrap();
+        assert!(values.into_iter().eq(0..=failed_at));
     }
 
     #[test]
