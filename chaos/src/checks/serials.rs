@@ -2,12 +2,11 @@
 //!
 //! A *sighting* is any moment at which a serial was shown with an order: replies, late ones too, reads and scans.
 
-use crate::hash::{Map, Set};
-
 use smallvec::SmallVec;
 
 use super::{Case, Finding};
 use crate::evidence::{Listed, Op, Page};
+use crate::hash::{Map, Set};
 use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
 use crate::model::{order_text, series_text};
 

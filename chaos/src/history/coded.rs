@@ -33,7 +33,7 @@ impl Coded for u64 {
         out.push(rest.to_le_bytes()[0]);
     }
 
-    /// A history has a billion of them: a call costs more than most.
+    /// Most are a byte or two, and cost less than a call would.
     #[inline(always)]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let (mut value, mut rest) = (0, *input);

@@ -1,0 +1,306 @@
+//! What a scenario may say, and what is refused.
+
+use super::*;
+
+fn smoke_with(from: &str, to: &str) -> String {
+    let text = BUILT_IN.iter().find(|(name, _)| *name == "smoke").expect("built in").1;
+    assert!(text.contains(from), "the smoke scenario has no {from}");
+    text.replacen(from, to, 1)
+}
+
+fn error_of(text: &str) -> String {
+    format!("{:#}", Scenario::parse(text).expect_err("must be refused"))
+}
+
+#[test]
+fn every_built_in_scenario_is_valid_and_named_as_its_file() {
+    for (name, text) in BUILT_IN {
+        let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error:#}"));
+        assert_eq!(scenario.name, name);
+    }
+}
+
+#[test]
+fn the_soak_has_a_fault_every_thirty_seconds_and_leaves_one_process_alive_throughout() {
+    let soak = Scenario::parse(include_str!("../../scenarios/soak.toml")).unwrap();
+    let faults = crate::faults::plan::plan(&soak, 1).faults;
+    assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
+    assert!(faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into());
+    assert!(soak.judge_bounds().growth_share.is_some());
+}
+
+#[test]
+fn an_unknown_key_is_an_error_that_names_it() {
+    let error = error_of(&smoke_with("[phases]", "[phases]\ncool_down = \"3s\""));
+    assert!(error.contains("cool_down"), "{error}");
+}
+
+#[test]
+fn traffic_like_another_gives_only_what_differs() {
+    let (bridge, _) = Scenario::load("bridge").expect("built in");
+    let (pause, _) = Scenario::load("pause-leader").expect("built in");
+    assert_ne!(bridge.traffic.orders, pause.traffic.orders);
+    assert_eq!(bridge.traffic.shares, pause.traffic.shares);
+    let error = error_of(&smoke_with("[traffic]", "[traffic]\nlike = \"sunday\""));
+    assert!(error.contains("ordinary") && error.contains("sunday"), "{error}");
+    let error = error_of(&smoke_with("[traffic.shares]", "[traffic.shares]\ncancl = \"3%\""));
+    assert!(error.contains("cancl"), "{error}");
+}
+
+#[test]
+fn a_fault_of_links_has_its_delay_and_its_nodes() {
+    let with = |kind: &str, more: &str| {
+        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
+        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
+    };
+    assert!(with("slow-leader", "delay = \"5ms\"").is_ok_and(|scenario| scenario.faults.need_network()));
+    for (kind, more, told) in [
+        ("slow-leader", "", "needs a value for delay"),
+        ("clock-ahead-leader", "", "needs a value for offset"),
+        ("clock-ahead-leader", "offset = \"25h\"", "faults.at.offset must be"),
+        ("kill-leader", "offset = \"1h\"", "has no offset"),
+        ("crash-leader", "", "needs a value for point"),
+        ("crash-leader", "point = \"log.append\"", "is no crash point"),
+        ("kill-leader", "point = \"log.append.before_done\"", "has no point"),
+        ("slow-leader", "delay = \"5min\"", "faults.at.delay must be"),
+        ("mute-leader", "delay = \"5ms\"", "has no delay"),
+        ("majorities-ring", "", "needs a cluster of 5"),
+        ("kill-minority", "", "needs a cluster of 5"),
+    ] {
+        let error = with(kind, more).expect_err(kind);
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn a_disk_is_lost_where_nodes_call_each_other_directly() {
+    let with = |kind: &str, network: &str| {
+        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]");
+        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
+    };
+    assert!(with("lose-disk-follower", "").is_ok_and(|scenario| !scenario.faults.need_disks()));
+    let cut = "[[faults.at]]\nkind = \"isolate-leader\"\nat = \"9s\"\nlasts = \"1s\"\n";
+    for network in [cut, "[network]\nback_end = \"switch\"\n"] {
+        let error = with("lose-disk-follower", network).expect_err(network);
+        assert!(error.contains("faults.at: lose-disk-follower cannot be done where the network is the tool's own"), "{error}");
+    }
+    let error = with("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
+    assert!(error.contains("lose-disk-follower has no offset"), "{error}");
+}
+
+#[test]
+fn a_limit_is_of_what_its_fault_limits() {
+    let with = |kind: &str, limit: &str| {
+        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]");
+        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
+    };
+    let (cpu, memory, descriptors) =
+        ("limit = { cpu = \"10%\" }", "limit = { memory = \"32MiB\" }", "limit = { descriptors = 4 }");
+    assert!(with("limit-cpu-leader", cpu).is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors()));
+    assert!(with("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
+    assert!(with("limit-descriptors-leader", descriptors).is_ok_and(|one| one.faults.need_descriptors()));
+    for (kind, limit, told) in [
+        ("limit-cpu-leader", "", "limit-cpu-leader needs a value for limit"),
+        ("kill-leader", cpu, "kill-leader has no limit"),
+        ("limit-cpu-leader", memory, "limit-cpu-leader has no limit.memory"),
+        ("limit-memory-leader", descriptors, "limit-memory-leader has no limit.descriptors"),
+        ("limit-cpu-follower", "limit = { cpu = \"0.5%\" }", "faults.at.limit.cpu must be 1% to 100%, is 0.5%"),
+        ("limit-memory-leader", "limit = { memory = \"4KiB\" }", "faults.at.limit.memory (bytes) must be 1048576 to"),
+        ("limit-descriptors-leader", "limit = { descriptors = 257 }", "faults.at.limit.descriptors must be 0 to 256"),
+        ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown variant `disk`"),
+    ] {
+        let error = with(kind, limit).expect_err(kind);
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn a_surge_is_measured_by_what_the_cluster_serves_and_is_never_more_than_the_scenario_says() {
+    let (scenario, _) = Scenario::load("overload-3x").expect("built in");
+    // The first rate is what is served, the highest three times that; 2.45 times in the mean.
+    assert_eq!(scenario.where_served(1_000).traffic.orders.per_second(), 2_450);
+    assert_eq!(scenario.where_served(1_000_000).traffic.orders, scenario.traffic.orders);
+    let error = error_of(&smoke_with("[traffic]", "[traffic]\ntimes_served = 3"));
+    assert!(error.contains("traffic.times_served needs arrivals = \"surge\""), "{error}");
+}
+
+#[test]
+fn nodes_may_have_less_than_a_core_each_from_the_start() {
+    let with = |cpu: &str| Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")));
+    assert!(with("20%").expect("valid").needs_groups());
+    let error = format!("{:#}", with("0.5%").expect_err("a hundredth at least"));
+    assert!(error.contains("cluster.cpu must be 1% to 100%, is 0.5%"), "{error}");
+}
+
+#[test]
+fn what_buyers_do_provokes_failures_of_2024_and_a_scenario_names_what_its_faults_do() {
+    use FailureOf2024::{BurnedStamp, PaidButNoQuota, PaidTwice, Unknown};
+    let provoked = |text: &str| Scenario::parse(text).unwrap().provoked().into_iter().collect::<Vec<_>>();
+    let by_buyers = smoke_with("provokes = [\"unreachable\"]\n", "");
+    assert_eq!(provoked(&by_buyers), [PaidButNoQuota, PaidTwice, Unknown]);
+    let few = by_buyers.replace("orders = \"500/s\"", "orders = \"5/s\"").replace("settle_refund", "# settle_refund");
+    assert_eq!(provoked(&few), [PaidButNoQuota], "two double payments may both meet an order that was not issued");
+    let named = smoke_with("\"unreachable\"", "\"burned-stamp\"");
+    assert_eq!(provoked(&named), [PaidButNoQuota, PaidTwice, BurnedStamp, Unknown]);
+    assert!(error_of(&smoke_with("\"unreachable\"", "\"out-of-ink\"")).contains("out-of-ink"));
+}
+
+#[test]
+fn a_condition_is_on_what_nodes_report_and_its_faults_can_overlap() {
+    let with = |key: &str, value: &str| {
+        let text = BUILT_IN.iter().find(|(name, _)| *name == "paid-and-paused").expect("built in").1;
+        assert!(text.contains(key), "the scenario has no {key}");
+        Scenario::parse(&text.replacen(key, value, 1)).map_err(|error| format!("{error:#}"))
+    };
+    assert!(with("times = 4", "times = 4\nwithin = \"15s\"").is_ok_and(|scenario| scenario.faults.need_network()));
+    let with_fault = |kind: &str, more: &str| {
+        let first = "[[faults.when.faults]]\n";
+        with(first, &format!("{first}kind = \"{kind}\"\nlasts = \"1s\"\n{more}\n{first}"))
+    };
+    assert!(with_fault("kill-follower", "").is_ok());
+    for (refused, told) in [
+        (with("orders_awaiting_payment", "orders_awaiting"), "orders_awaiting"),
+        (with("orders_awaiting_payment = { at_least = 50 }", ""), "it names no state"),
+        (with("at_least = 50", "at_least = 0"), "at_least must be 1 to"),
+        (with("at_least = 50", "at_least = 50, again_below = 51"), "again_below must be 1 to 50, is 51"),
+        (with("at_least = 50", "at_least = 50, at_most = 90"), "at_most"),
+        (with("times = 4", "times = 0"), "faults.when.times must be 1 to"),
+        (with("required = 2", "required = 5"), "faults.when.required must be 0 to 4, is 5"),
+        (with("times = 4", "times = 4\nwithin = \"23s\""), "faults.when.within must be at most 15s 900ms"),
+        (with("apart = \"3s\"", "apart = \"3s\"\npause = \"1s\""), "pause"),
+        (with("lasts = \"2s\"", "lasts = \"9s\""), "faults.when.faults.lasts must be 0s to 8s"),
+        (with_fault("pause-follower", ""), "pause-leader and pause-follower overlap"),
+        (with_fault("slow-leader", "delay = \"5ms\""), "mute-leader-to-one and slow-leader overlap"),
+        (with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""), "bridge leaves a majority only while nothing else"),
+    ] {
+        let error = refused.expect_err(told);
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn what_fires_beside_others_needs_some_by_other_means() {
+    let with = |kind: &str, lasts: &str| {
+        let random =
+            |kind: &str, more: &str| format!("[[faults.random]]\nkind = \"{kind}\"\ncount = 2\nlasts_min = \"1s\"\n{more}\n\n");
+        let host = random("isolate-leader", &format!("lasts_max = \"{lasts}\""));
+        let faults = host + &random(kind, "lasts_max = \"1s\"\nbeside = true") + "[required]";
+        Scenario::parse(&smoke_with("[required]", &faults)).map_err(|error| format!("{error:#}"))
+    };
+    assert!(with("kill-follower", "2s").is_ok());
+    for (kind, lasts, told) in [
+        ("mute-leader", "2s", "of 2 that fire beside others each needs its own, and 0 suit mute-leader"),
+        ("kill-follower", "9s", "faults.random.lasts_max must be 1s to 8s, is 9s"),
+    ] {
+        let error = with(kind, lasts).expect_err(kind);
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn a_fault_of_packets_needs_the_switch_and_says_what_it_does_to_them() {
+    let with = |back_end: &str, kind: &str, more: &str| {
+        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
+        let text = smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
+        Scenario::parse(&text).map_err(|error| format!("{error:#}"))
+    };
+    let (lossy, corrupt) = ("packets = { loss = \"20%\" }", "packets = { corrupt = \"1%\", bytes_per_s = \"64KiB\" }");
+    assert!(with("switch", "lossy-links", &format!("{lossy}\ndelay = \"5ms\"")).is_ok_and(|one| one.needs_network()));
+    assert!(with("switch", "corrupt-links", corrupt).is_ok());
+    assert!(with("nftables", "mute-leader", "").is_ok());
+    for (back_end, kind, more, told) in [
+        ("proxies", "lossy-links", lossy, "lossy-links cannot be done with network.back_end \"proxies\""),
+        ("nftables", "slow-leader", "delay = \"5ms\"", "slow-leader cannot be done"),
+        ("switch", "reset-leader", "", "reset-leader cannot be done with network.back_end \"switch\""),
+        ("switch", "lossy-links", "", "lossy-links needs a value for packets"),
+        ("switch", "lossy-links", corrupt, "needs packets.loss above 0%"),
+        ("switch", "corrupt-links", lossy, "needs packets.corrupt above 0%"),
+        ("switch", "slow-leader", &format!("delay = \"5ms\"\n{lossy}"), "slow-leader has no packets"),
+        ("switch", "lossy-links", "packets = { loss = \"51%\" }", "packets.loss must be 0% to 50%, is 51%"),
+        ("switch", "lossy-links", "packets = { loss = \"1%\", bytes_per_s = \"1KiB\" }", "bytes_per_s (bytes) must be 16384"),
+        ("switch", "lossy-links", "packets = { los = \"1%\" }", "unknown field `los`"),
+        ("hub", "mute-leader", "", "unknown variant `hub`"),
+    ] {
+        let error = with(back_end, kind, more).expect_err(kind);
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn a_value_without_its_unit_is_an_error() {
+    let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = \"2\""));
+    assert!(error.contains("warm_up") && error.contains("no length of time"), "{error}");
+    let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = 2"));
+    assert!(error.contains("warm_up"), "{error}");
+}
+
+#[test]
+fn a_value_out_of_bounds_is_named_with_its_bounds() {
+    let error = error_of(&smoke_with("payment_window = \"4s\"", "payment_window = \"10ms\""));
+    assert!(error.contains("traffic.payment_window must be 1s to"), "{error}");
+}
+
+#[test]
+fn an_unknown_requirement_is_an_error_that_names_it() {
+    let error = error_of(&smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_instals = 1\n"));
+    assert!(error.contains("snapshot_instals"), "{error}");
+    let text = smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_installs = 2\n");
+    assert_eq!(Scenario::parse(&text).expect("valid").required.snapshot_installs, 2);
+}
+
+#[test]
+fn a_series_code_that_the_protocol_does_not_know_is_refused() {
+    for code in ["ILO", "em1", "EM", "EMÉ"] {
+        let error = error_of(&smoke_with("\"EM1\"", &format!("\"{code}\"")));
+        assert!(error.contains("traffic.series: code"), "{error}");
+    }
+}
+
+#[test]
+fn installs_cannot_be_required_where_a_nodes_own_snapshots_look_like_them() {
+    let with = |kept: &str, installs: &str| {
+        let config = format!("nodes = 3\n\n[cluster.config.raft]\nentries_kept_after_snapshot = {kept}\n");
+        smoke_with("nodes = 3\n", &config).replace("kill-all = 1\n", &format!("kill-all = 1\nsnapshot_installs = {installs}\n"))
+    };
+    let error = error_of(&with("0", "1"));
+    assert!(error.contains("required.snapshot_installs"), "{error}");
+    assert!(Scenario::parse(&with("0", "0")).is_ok() && Scenario::parse(&with("150", "1")).is_ok());
+}
+
+#[test]
+fn a_guard_has_its_bounds_and_no_key_that_is_unknown() {
+    let with = |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
+    let money = |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
+    let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money(""))).expect("valid").guards;
+    assert_eq!((guards.nodes_left_min(3), Guards::default().nodes_left_min(3)), (Some(3), None));
+    for (guard, told) in [
+        ("quorum_margin = 2".to_owned(), "guards.quorum_margin must be 0 to 1, is 2"),
+        ("no_contact = \"10ms\"".to_owned(), "guards.no_contact must be 1s to"),
+        (money(", after = \"1s\""), "after"),
+        (money("").replace("5s", "5h"), "guards.money_at_risk.lasts must be 0s to 4h"),
+    ] {
+        let error = format!("{:#}", with(&guard).expect_err(told));
+        assert!(error.contains(told), "{error}");
+    }
+}
+
+#[test]
+fn delays_that_outlast_the_guard_are_refused() {
+    let error = error_of(&smoke_with("repeat_delay_max = \"2s\"", "repeat_delay_max = \"10min\""));
+    assert!(error.contains("guards.wall_time must be 10m"), "{error}");
+}
+
+#[test]
+fn buyers_stay_for_the_delays_that_can_be_drawn() {
+    let (mut smoke, _) = Scenario::load("smoke").expect("built in");
+    // Thinks 100 ms, pays up to 1 s after a window of 4 s, is notified after 150 ms and again 2 s later.
+    assert_eq!(smoke.stay_max(), Duration::from_millis(7_250));
+    smoke.traffic.shares.pay_late = Share::default();
+    assert_eq!(smoke.stay_max(), Duration::from_millis(2_250));
+}
+
+#[test]
+fn more_required_faults_than_planned_are_refused() {
+    let error = error_of(&smoke_with("kill-leader = 1", "kill-leader = 100"));
+    assert!(error.contains("required.kill-leader"), "{error}");
+}
