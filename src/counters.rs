@@ -24,7 +24,11 @@ pub struct Gauge(AtomicU64);
 
 impl Gauge {
     pub(crate) fn set(&self, value: usize) {
-        self.0.store(value as u64, Relaxed);
+        self.set_u64(value as u64);
+    }
+
+    pub(crate) fn set_u64(&self, value: u64) {
+        self.0.store(value, Relaxed);
     }
 
     #[must_use]

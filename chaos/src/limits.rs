@@ -40,6 +40,8 @@ pub const SERIES_MAX: usize = 16;
 pub const ATTEMPTS_MAX: u32 = 10_000;
 /// Buyers at once: each is a task and a few hundred bytes.
 pub const BUYERS_IN_FLIGHT_MAX: u32 = 1_000_000;
+/// Calls on one connection at once: as many as a node takes, so that none waits in HTTP/2.
+pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// Faults of one kind.
 pub const FAULTS_MAX: u32 = 10_000;
 
@@ -98,7 +100,7 @@ pub const ANSWER_CODES_MAX: u32 = 20_000;
 pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// Gateways wait longer for an answer than buyers do, and send so many notices to one node at once.
 pub const NOTICE_DEADLINE: Duration = Duration::from_secs(5);
-pub const NOTICES_AT_ONCE_MAX: usize = 128;
+pub const NOTICES_AT_ONCE_MAX: u32 = 128;
 /// The answer to a gateway's notice: an outcome and where it stands.
 pub const WEBHOOK_ANSWER_BYTES_MAX: usize = 64 << 10;
 

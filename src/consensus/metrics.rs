@@ -58,6 +58,8 @@ pub struct Metrics {
     /// Microseconds that building and installing a snapshot took; those that failed are not in it.
     pub snapshot_build_us: Histogram,
     pub snapshot_install_us: Histogram,
+    /// Log index of the newest snapshot that was installed; 0 if none was.
+    pub installed_snapshot_index: Gauge,
     /// Reads by how they ended, and rounds that confirmed leadership for them.
     pub reads_answered: Counter,
     pub reads_retry: Counter,

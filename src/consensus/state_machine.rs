@@ -155,6 +155,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
             return Err(io::Error::other(format!("a snapshot of {meta} was announced, it is one of {installed}")));
         }
         self.metrics.snapshot_install_us.record_us(started.elapsed());
+        self.metrics.installed_snapshot_index.set_u64(meta.last_log_id.as_ref().map_or(0, |last| last.index));
         self.publish_applied();
         Ok(())
     }

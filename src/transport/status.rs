@@ -53,6 +53,7 @@ pub(super) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, st
         refuses_new_orders: status.refuses_new_orders,
         ledger_differs: status.ledger_differs().is_some(),
         other_serial_key: !edge.series_of_other_keys().is_empty(),
+        installed_snapshot_index: edge.node().metrics().installed_snapshot_index.get(),
     }
 }
 

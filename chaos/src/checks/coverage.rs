@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Evidence, Finding};
-use crate::hash::{Map, Set};
+use crate::hash::Set;
 use crate::history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
 use crate::scenario::{FaultKind, Required};
 
@@ -75,28 +75,15 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
     fired.map_or("unknown", |event| event.role.name())
 }
 
-/// Installs that were interrupted behind their switch, which the node's own last words prove. It starts on such a snapshot, and has
-/// often built its own before a sample could show that.
+/// Installs that were interrupted behind their switch, which the node's own last words prove. The process that starts on such a
+/// snapshot knows nothing of where it came from.
 fn switched_to(landed: &[Landed]) -> usize {
     landed.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }
 
-/// Snapshots that a node took over from another one: node and index.
-///
-/// Such a node's log begins right behind a snapshot that is beyond all that its log held before. (A node that builds its own
-/// keeps entries behind it, `entries_kept_after_snapshot`: its purged index stays below the snapshot's.) The samples stand in
-/// the order of time; an install between two of them that a snapshot of its own follows at once is missed, none is made up.
+/// Snapshots that a node took over from another one: node and index. Of two between two samples the first is missed.
 fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
-    let mut last: Map<u16, u64> = Map::default();
-    let mut installs = Set::default();
-    for sample in statuses {
-        let before = last.insert(sample.node, sample.last_log_index);
-        let begins_behind_it = sample.purged_index == sample.snapshot_index;
-        if begins_behind_it && before.is_some_and(|last_index| sample.snapshot_index > last_index) {
-            installs.insert((sample.node, sample.snapshot_index));
-        }
-    }
-    installs
+    statuses.iter().map(|sample| (sample.node, sample.installed_index.0)).filter(|(_, index)| *index > 0).collect()
 }
 
 /// How often each kind of fault landed.
@@ -112,7 +99,7 @@ pub fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, NodeRole};
+    use crate::history::{Appended, FaultEvent, NodeRole};
 
     #[test]
     fn a_condition_that_did_not_fire_as_often_as_required_leaves_the_run_unsure() {
@@ -141,27 +128,13 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_counts_as_installed_if_the_log_begins_right_behind_it_and_beyond_its_former_end() {
-        let sample = |last_log_index, snapshot_index, purged_index| StatusSample {
-            node: 2,
-            last_log_index,
-            snapshot_index,
-            purged_index,
-            ..StatusSample::default()
-        };
-        // (last, snapshot, purged) before and after.
-        let rows = [
-            ((100, 80, 30), (400, 400, 400), 1),
-            // Caught up by the log, then a snapshot of its own.
-            ((100, 80, 30), (400, 390, 340), 0),
-            // Restarted with what it had.
-            ((100, 100, 100), (100, 100, 100), 0),
-        ];
-        for (before, after, expected) in rows {
-            let of = |(last, snapshot, purged)| sample(last, snapshot, purged);
-            assert_eq!(snapshot_installs(&[of(before), of(after)]).len(), expected, "{before:?} {after:?}");
-        }
-        assert!(snapshot_installs(&[sample(400, 400, 400)]).is_empty(), "nothing is known of before");
+    fn an_install_counts_once_for_each_node_however_often_it_is_told() {
+        let told = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)].map(|(node, index)| installed(node, index));
+        assert_eq!(snapshot_installs(&told), Set::from_iter([(2, 400), (3, 400), (2, 900)]));
+    }
+
+    fn installed(node: u16, index: u64) -> StatusSample {
+        StatusSample { node, installed_index: Appended(index), ..StatusSample::default() }
     }
 
     /// Steps of three faults; the first of them killed the leader, which was node 1.
@@ -216,15 +189,8 @@ mod tests {
 
     #[test]
     fn a_snapshot_install_is_required_by_its_name() {
-        let sample = |last_log_index, snapshot_index| StatusSample {
-            node: 2,
-            last_log_index,
-            snapshot_index,
-            purged_index: snapshot_index,
-            ..StatusSample::default()
-        };
         let required = RequiredFault { kind: Required::SNAPSHOT_INSTALLS.into(), at_least: 1, ..RequiredFault::default() };
-        let mut evidence = Evidence { statuses: vec![sample(100, 80), sample(400, 400)], ..Evidence::default() };
+        let mut evidence = Evidence { statuses: vec![installed(2, 0), installed(2, 400)], ..Evidence::default() };
         evidence.facts.required_faults = vec![required];
         assert!(faults_landed(&evidence).inconclusive.is_empty());
         evidence.statuses.pop();

@@ -283,6 +283,20 @@ mod tests {
     }
 
     #[test]
+    fn a_damaged_node_of_a_stopped_run_is_held_to_the_code_for_that() {
+        for (code, violations) in [(CORRUPT, 0), (101, 1)] {
+            let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
+            let step = ProcessStep::Exited { code: Some(code), signal: None };
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step }];
+            assert_eq!(
+                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                violations,
+                "{code}"
+            );
+        }
+    }
+
+    #[test]
     fn a_wrong_start_that_was_cut_short_excuses_no_other_node_and_no_earlier_end() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
@@ -304,6 +318,15 @@ mod tests {
     }
 
     #[test]
+    fn a_failed_disk_is_not_blamed_for_the_end_of_another_node_or_an_earlier_one() {
+        for (node, at_ns) in [(3, 15), (2, 5)] {
+            let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(101), signal: None } }];
+            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, 0, "{node} {at_ns}");
+        }
+    }
+
+    #[test]
     fn nobody_goes_on_applying_long_after_its_disk_failed() {
         const SECOND: u64 = 1_000 * MS;
         let broken = |kind: &str, applies_until_s: u64, restart_s: u64| {
@@ -319,8 +342,10 @@ mod tests {
             };
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
             let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
-            damage_is_told(&Evidence { faults, processes, statuses: (0..10).map(says).collect(), ..Evidence::default() })
-                .violations
+            let statuses = (0..10).map(says).collect();
+            let finding = damage_is_told(&Evidence { faults, processes, statuses, ..Evidence::default() });
+            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            finding.violations
         };
         assert_eq!(broken("fail-disk-follower", 10, 11), 1);
         assert_eq!(broken("fail-disk-follower", 5, 11), 0, "it may have been under way");

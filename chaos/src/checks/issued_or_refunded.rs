@@ -186,7 +186,8 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 #[must_use]
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
-    let mut seen = Seen { outcomes: case.lot.map(), applied: case.lot.map(), ..Seen::default() };
+    let (outcomes, applied) = (case.lot.map(), case.lot.map());
+    let mut seen = Seen { outcomes, applied, refunds: Map::default(), voided: Map::default(), stamped: Map::default() };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {

@@ -121,11 +121,11 @@ fn nobody_hears_the_old_one(evidence: &Evidence, loss: &Loss, old: u64, finding:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, MemberId, ProcessEvent};
+    use crate::history::{Appended, FaultEvent, ProcessEvent};
 
     /// What node 3 says at a moment: as which member, in which role, in which term.
     fn says(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
-        StatusSample { at_ns, node: 3, role, term, member: MemberId(member), ..StatusSample::default() }
+        StatusSample { at_ns, node: 3, role, term, member: Appended(member), ..StatusSample::default() }
     }
 
     fn leads(at_ns: u64, term: u64) -> StatusSample {

@@ -137,7 +137,7 @@ pub fn terms_of_answers(case: &Case) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{FaultEvent, FaultStage, MemberId};
+    use crate::history::{Appended, FaultEvent, FaultStage};
     use crate::scenario::FaultKind;
 
     fn sample(term: u64, voted_for: u64, leader: u64) -> StatusSample {
@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn a_leader_is_known_by_its_members_id_and_not_by_its_node() {
-        let leads = StatusSample { role: NodeRole::Leader, member: MemberId(4), ..sample(3, 4, 4) };
+        let leads = StatusSample { role: NodeRole::Leader, member: Appended(4), ..sample(3, 4, 4) };
         let violations = |leader| {
             let statuses = vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
             let mut finding = Finding::new("V16", "");

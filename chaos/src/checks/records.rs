@@ -188,3 +188,31 @@ fn same_series(model: &Series, seen: &admin::Series) -> bool {
     terms == (seen.first_number, seen.capacity, seen.face_value_idr, seen.payment_window_ms)
         && (model.issued, model.voided, model.reserved, Some(model.opened)) == (seen.issued, seen.voided, seen.reserved, opened)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::made::{ORDER, OTHER_ORDER, at, ledger};
+    use crate::history::Request;
+    use crate::model::LoggedCommand;
+
+    #[test]
+    fn each_record_that_a_scan_lacks_is_told_by_its_name() {
+        let mut ledger = ledger();
+        ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
+        let mut finding = Finding::default();
+        all_is_there(&ledger, &[There::nothing_of(&ledger)], &mut Faults { finding: &mut finding, node: 2, index: 10 });
+        let names = [
+            &format!("order {}", order_text(ORDER)),
+            &format!("a stamp of order {} on a document", order_text(ORDER)),
+            &format!("order {}", order_text(OTHER_ORDER)),
+            "payment one",
+            "payment two",
+            "payment three",
+            "the refund of payment three",
+            "the refund of payment two",
+        ];
+        let told: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
+        assert_eq!(told, names.map(|name| format!("node 2: {name} is in the log and not there")));
+    }
+}

@@ -140,6 +140,8 @@ impl Replay {
                 replay.check_read(&ledger, &read, codes);
             }
         }
+        // Millions of records take a second to free, which nobody need wait for.
+        std::thread::spawn(move || drop(ledger));
         Ok(replay)
     }
 
@@ -188,6 +190,7 @@ fn hand_out(
 ) -> io::Result<(Sorted<Piece>, Watch)> {
     for executed in taken.into_iter().flatten() {
         watch.entry(&executed);
+        links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
         for (order, expiry) in executed.expired {
             lots.put(links.of_order(order), &Piece::Expired(order, expiry))?;
         }
@@ -212,5 +215,15 @@ mod tests {
         assert_eq!(ledger.now_ms, 1_000);
         execute(&mut ledger, 8, 0, Vec::new());
         assert_eq!(ledger.now_ms, 1_000);
+    }
+
+    #[test]
+    fn entries_are_handed_out_when_they_have_commands_enough_and_a_blank_one_counts_as_one() {
+        let (to, taken) = sync_channel(3 * HANDED_COMMANDS);
+        let mut handed = Handed { to, entries: Vec::new(), commands: 0 };
+        for _ in 0..=2 * HANDED_COMMANDS {
+            handed.push(Executed { log_index: 1, term: 1, commands: Vec::new(), expired: Vec::new() });
+        }
+        assert_eq!(taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(), [HANDED_COMMANDS; 2]);
     }
 }

@@ -4,6 +4,11 @@
 //! happened is unknown. A call that is given up is still listened for ([`limits::LATE_ANSWER_MAX`]): what a late answer shows
 //! counts as a sighting. A call that is cut off, because its caller is sent away, is recorded as unknown too.
 //!
+//! A connection takes so many calls at once. One more waits for a place here, where it can still be taken back, and has its whole
+//! deadline from when it leaves. In HTTP/2's own queue, which has no end, each call would leave when its caller has sent the next:
+//! a rush that has once been too much would keep itself going on repeats alone (Bronson et al., *Metastable failures in
+//! distributed systems*, 2021).
+//!
 //! Three ways to a node share these rules: one call at a time, `stream`, on which portals submit batches, and `webhook`, by which
 //! payment gateways tell of money. What the operators' port takes (`operators`) is called one at a time. Which requests are sent,
 //! and when again, is for [`crate::traffic`] to say.
@@ -17,6 +22,9 @@ mod webhook;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::crowd::Crowd;
@@ -25,11 +33,15 @@ use crate::limits;
 use crate::network::Door;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
+use crate::scenario::Clients;
 
 pub use classify::outcome_of_status;
 use stream::Stream;
 use webhook::Webhook;
 pub use webhook::{Gateway, GatewaySecrets};
+
+/// Why a call was not done that found no place on its connection within its deadline.
+const NEVER_LEFT: &str = "CONNECTION_FULL";
 
 /// One node's addresses, `host:port` each.
 #[derive(Debug, Clone)]
@@ -110,6 +122,31 @@ struct NodeClient {
     payments: Stream,
     commands: Stream,
     webhook: Webhook,
+    places: Places,
+}
+
+/// For calls that have left and are not answered, whether their callers still wait or not.
+struct Places {
+    public: Arc<Semaphore>,
+    gateways: Arc<Semaphore>,
+    webhook: Arc<Semaphore>,
+}
+
+impl Places {
+    fn new(connection_calls_max: u32) -> Self {
+        let [public, gateways, webhook] = [connection_calls_max, connection_calls_max, limits::NOTICES_AT_ONCE_MAX]
+            .map(|count| Arc::new(Semaphore::new(count as usize)));
+        Self { public, gateways, webhook }
+    }
+
+    /// Operators are few, and counted with the portal.
+    fn of(&self, call: &Call) -> &Arc<Semaphore> {
+        match (call.way, &call.request) {
+            (Way::Webhook(_), _) => &self.webhook,
+            (_, Request::RecordPayment { .. }) => &self.gateways,
+            _ => &self.public,
+        }
+    }
 }
 
 impl NodeClient {
@@ -136,7 +173,8 @@ pub(crate) fn channel(address: &str, door: &Door) -> Channel {
 impl Client {
     /// Must be called within a tokio runtime: the streams are tasks.
     #[must_use]
-    pub fn new(addresses: &[NodeAddress], gateways: &GatewaySecrets, recorder: &Recorder, attempt_deadline: Duration) -> Self {
+    pub fn new(addresses: &[NodeAddress], gateways: &GatewaySecrets, recorder: &Recorder, clients: &Clients) -> Self {
+        let attempt_deadline = clients.attempt_deadline.get();
         let gateways = Arc::new(gateways.clone());
         let aftermath = Arc::new(Aftermath { late: Crowd::new(limits::LATE_CALLS_MAX), oddities: Mutex::default() });
         let stream =
@@ -155,6 +193,7 @@ impl Client {
             payments: stream(address, 0),
             commands: stream(address, 1),
             webhook: Webhook::new(&address.webhook, &address.door, &gateways),
+            places: Places::new(clients.connection_calls_max),
         };
         Self { nodes: addresses.iter().map(connect).collect(), recorder: recorder.clone(), attempt_deadline, aftermath }
     }
@@ -193,11 +232,11 @@ impl Client {
                 // because it answers a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
                 let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline);
-                self.send_alone(call, answer, self.attempt_deadline, beside).await
+                self.send_alone(node, call, answer, self.attempt_deadline, beside).await
             }
             Way::Webhook(gateway) => {
                 let answer = node.webhook.clone().post(gateway, call.purpose, call.request.clone());
-                self.send_alone(call, answer, limits::NOTICE_DEADLINE, beside).await
+                self.send_alone(node, call, answer, limits::NOTICE_DEADLINE, beside).await
             }
         }
     }
@@ -205,6 +244,7 @@ impl Client {
     /// `answer` sends when it is first polled.
     async fn send_alone(
         &self,
+        node: &NodeClient,
         call: Call,
         answer: impl Future<Output = Outcome> + Send + 'static,
         deadline: Duration,
@@ -213,24 +253,29 @@ impl Client {
         let op = self.recorder.next_op();
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
-        let mut answer = Box::pin(answer);
-        let outcome = match tokio::time::timeout(deadline, &mut answer).await {
-            Ok(outcome) => outcome,
-            Err(_) => {
-                let recorder = self.recorder.clone();
-                // Beyond so many, late answers are not worth a task each.
-                let _is_listened_for = self.aftermath.late.admit(async move {
-                    if let Ok(outcome) = tokio::time::timeout(limits::LATE_ANSWER_MAX, answer).await {
-                        let late = Record::LateReturn(Return { op, at_ns: recorder.now_ns(), outcome });
-                        // A closed history ends the run elsewhere.
-                        let _closed = recorder.record(late);
-                    }
-                });
-                Outcome::Unknown { why: format!("no answer within {} ms", deadline.as_millis()).into() }
-            }
+        let outcome = match tokio::time::timeout(deadline, Arc::clone(node.places.of(&call)).acquire_owned()).await {
+            Ok(place) => self.wait_for(op, Box::pin(answer.inspect(move |_| drop(place))), deadline).await,
+            Err(_) => Outcome::NotDone { reason: NEVER_LEFT.into() },
         };
         sent.settle(outcome.clone())?;
         Ok(Answer::Sent(op, outcome))
+    }
+
+    /// After the `deadline` it is unknown, and listened for.
+    async fn wait_for(&self, op: OpId, mut answer: BoxFuture<'static, Outcome>, deadline: Duration) -> Outcome {
+        if let Ok(outcome) = tokio::time::timeout(deadline, &mut answer).await {
+            return outcome;
+        }
+        let recorder = self.recorder.clone();
+        // Beyond so many, late answers are not worth a task each.
+        let _is_listened_for = self.aftermath.late.admit(async move {
+            if let Ok(outcome) = tokio::time::timeout(limits::LATE_ANSWER_MAX, answer).await {
+                let late = Record::LateReturn(Return { op, at_ns: recorder.now_ns(), outcome });
+                // A closed history ends the run elsewhere.
+                let _closed = recorder.record(late);
+            }
+        });
+        Outcome::Unknown { why: format!("no answer within {} ms", deadline.as_millis()).into() }
     }
 }
 
@@ -342,5 +387,26 @@ mod tests {
         let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
         let place = Request::PlaceOrder { order: [1; 16], account: "buyer".into(), series: *b"A24", quantity: 1 };
         assert!(!std::ptr::eq(node.stream_for(&pay), node.stream_for(&place)));
+    }
+
+    #[tokio::test]
+    async fn a_call_never_leaves_while_those_that_were_given_up_fill_its_connection() {
+        // Accepts connections and never answers.
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (market, _history) = a_market(&[silent.local_addr().unwrap().port()], |clients| {
+            (clients.attempt_deadline, clients.connection_calls_max) = (crate::scenario::Span::from_millis(5), 1);
+        });
+        let send = async |request: &Request| {
+            let (request, way) = (request.clone(), Way::Unary { deadline_on_wire: false });
+            let call = Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request, way };
+            let Ok(Answer::Sent(_, outcome)) = market.client.send(call, None).await else { panic!("it is in the history") };
+            outcome
+        };
+        let cancel = Request::CancelOrder { order: [1; 16] };
+        assert!(matches!(send(&cancel).await, Outcome::Unknown { .. }));
+        assert_eq!(send(&cancel).await, Outcome::NotDone { reason: NEVER_LEFT.into() });
+        let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
+        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
+        assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");
     }
 }

@@ -26,7 +26,7 @@ pub(super) async fn call_operators(
         Request::SettleRefund { payment, amount_idr, reference } => {
             let settle = admin::SettleRefundRequest {
                 gateway: payment.gateway.into(),
-                payment_id: payment.payment_id.into(),
+                payment_id: payment.payment_id.to_string(),
                 amount_idr,
                 reference: reference.into(),
             };

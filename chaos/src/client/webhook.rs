@@ -15,7 +15,6 @@ use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
 use serde_json::json;
 use sha2::{Digest, Sha512};
-use tokio::sync::Semaphore;
 
 use super::classify::{outcome_of_info, was_never_sent};
 use crate::history::{Outcome, PaymentOutcome, Place, Purpose, Receipt, Request, WriteAnswer, Written, wire};
@@ -63,8 +62,6 @@ impl Gateway {
 pub(super) struct Webhook {
     address: String,
     secrets: Arc<GatewaySecrets>,
-    /// For notices under way.
-    places: Arc<Semaphore>,
     http: legacy::Client<Door, Full<Bytes>>,
 }
 
@@ -73,12 +70,11 @@ impl Webhook {
         // A notice is one call of the history: it is not sent again behind our back.
         let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(door.clone());
         let secrets = Arc::clone(secrets);
-        Self { address: address.to_owned(), secrets, places: Arc::new(Semaphore::new(limits::NOTICES_AT_ONCE_MAX)), http }
+        Self { address: address.to_owned(), secrets, http }
     }
 
     /// Posts a `RecordPayment` as the gateway would.
     pub(super) async fn post(self, gateway: Gateway, purpose: Purpose, request: Request) -> Outcome {
-        let _place = self.places.acquire().await.expect("nobody closes it");
         let unknown = |why: &dyn Display| Outcome::Unknown { why: format!("{} webhook: {why}", gateway.name()).into() };
         let answer = match self.http.request(self.request(gateway, purpose, &request)).await {
             Ok(answer) => answer,

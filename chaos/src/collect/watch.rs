@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
-use crate::history::{HistoryClosed, MemberId, Record, Recorder, StatusSample, Text, wire};
+use crate::history::{Appended, HistoryClosed, Record, Recorder, StatusSample, Text, wire};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, IndexDigest, ListDigestsRequest};
 
@@ -88,7 +88,8 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
         purged_index: status.purged_index,
         digest: status.digest.as_str().into(),
         totals: status.totals.as_ref().map(wire::totals),
-        member: MemberId(status.node_id),
+        member: Appended(status.node_id),
+        installed_index: Appended(status.installed_snapshot_index),
     }
 }
 

@@ -10,8 +10,17 @@ const WAITING_MAX: usize = 32;
 pub fn ahead<'scope, T: Send + 'scope>(
     scope: &'scope Scope<'scope, '_>,
     at_once: usize,
-    mut items: impl Iterator<Item = T> + Send + 'scope,
+    items: impl Iterator<Item = T> + Send + 'scope,
 ) -> impl Iterator<Item = T> {
+    handed_over(scope, at_once, items).flatten()
+}
+
+/// As [`ahead`], with what is handed over at once still together.
+pub(super) fn handed_over<'scope, T: Send + 'scope>(
+    scope: &'scope Scope<'scope, '_>,
+    at_once: usize,
+    mut items: impl Iterator<Item = T> + Send + 'scope,
+) -> impl Iterator<Item = Vec<T>> {
     let (hand, taken) = sync_channel(WAITING_MAX);
     scope.spawn(move || {
         loop {
@@ -23,5 +32,5 @@ pub fn ahead<'scope, T: Send + 'scope>(
             }
         }
     });
-    taken.into_iter().flatten()
+    taken.into_iter()
 }

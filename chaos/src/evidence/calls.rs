@@ -7,7 +7,7 @@ use std::path::Path;
 use smallvec::SmallVec;
 
 use super::Evidence;
-use super::ahead::ahead;
+use super::ahead::handed_over;
 use super::call::{Answered, Op};
 use super::links::Links;
 use super::lots::{Listed, Page, Piece};
@@ -16,7 +16,8 @@ use super::reads::Shelves;
 use super::spill::Sorter;
 use crate::hash::Map;
 use crate::history::{
-    HistoryReader, Invoke, OpId, Outcome, Phase, Purpose, Read, ReadAnswer, Record, Request, Return, WriteAnswer, Written,
+    HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record,
+    Request, Return, WriteAnswer, Written,
 };
 use crate::limits;
 
@@ -34,6 +35,8 @@ pub(super) struct Calls<'a> {
     reads: &'a mut Shelves,
     /// Calls whose answer is still to come, or said *unknown*.
     open: Map<u32, Op>,
+    /// By op, notices that were sent and are not noted as answered.
+    notices: Map<u64, ProviderEvent>,
     /// By the number of an op, which call it is.
     nth_of: Vec<u32>,
     /// By call, its lot.
@@ -49,7 +52,8 @@ impl<'a> Calls<'a> {
         lots: &'a mut Sorter<Piece>,
         reads: &'a mut Shelves,
     ) -> Self {
-        Self { evidence, links, lots, reads, open: Map::default(), nth_of: Vec::new(), lot_of: Vec::new(), batched: Vec::new() }
+        let (open, notices, nth_of, lot_of, batched) = Default::default();
+        Self { evidence, links, lots, reads, open, notices, nth_of, lot_of, batched }
     }
 
     /// # Errors
@@ -63,10 +67,13 @@ impl<'a> Calls<'a> {
             }
         };
         std::thread::scope(|scope| {
-            for record in ahead(scope, RECORDS_AT_ONCE, reader) {
-                match record {
-                    Ok(record) => self.take(record)?,
-                    Err(cause) => self.evidence.gaps.push(cause.to_string()),
+            for records in handed_over(scope, RECORDS_AT_ONCE, reader) {
+                self.links.announce(records.iter().flatten().filter_map(charged));
+                for record in records {
+                    match record {
+                        Ok(record) => self.take(record)?,
+                        Err(cause) => self.evidence.gaps.push(cause.to_string()),
+                    }
                 }
             }
             self.finish()
@@ -79,9 +86,7 @@ impl<'a> Calls<'a> {
             Record::Invoke(invoke) => self.open(invoke),
             Record::Return(answer) => return self.take_answer(answer, false),
             Record::LateReturn(answer) => return self.take_answer(answer, true),
-            Record::Provider(event) => {
-                return self.lots.put(self.links.of_event(&event), &Piece::Provider(event));
-            }
+            Record::Provider(event) => return self.take_booking(event),
             Record::Fault(event) => self.evidence.faults.push(event),
             Record::Process(event) => self.evidence.processes.push(event),
             Record::Status(sample) => self.evidence.statuses.push(*sample),
@@ -91,6 +96,27 @@ impl<'a> Calls<'a> {
             Record::Footprint { at_ns, node, taken } => self.evidence.footprints.entry(node).or_default().push((at_ns, taken)),
         }
         Ok(())
+    }
+
+    /// That a notice was sent, the note of its answer says as well: only one of the two goes to the lots.
+    fn take_booking(&mut self, event: ProviderEvent) -> io::Result<()> {
+        let for_the_lots = match event.step {
+            ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
+            ProviderStep::NoticeAnswered { op, .. } => {
+                if let Some(other) =
+                    self.notices.remove(&op.0).filter(|sent| (&sent.payment, sent.order) != (&event.payment, event.order))
+                {
+                    self.book(other)?;
+                }
+                Some(event)
+            }
+            ProviderStep::ChargeAccepted | ProviderStep::PaidOut { .. } => Some(event),
+        };
+        for_the_lots.map_or(Ok(()), |event| self.book(event))
+    }
+
+    fn book(&mut self, event: ProviderEvent) -> io::Result<()> {
+        self.lots.put(self.links.of_event(&event), &Piece::Provider(event))
     }
 
     fn open(&mut self, invoke: Invoke) {
@@ -231,6 +257,9 @@ impl<'a> Calls<'a> {
             }
             self.close(op)?;
         }
+        for sent in std::mem::take(&mut self.notices).into_values() {
+            self.book(sent)?;
+        }
         self.evidence.calls = self.lot_of.len();
         self.evidence.statuses.sort_by_key(|sample| sample.at_ns);
         self.evidence.beyond_the_codes = beyond_the_codes(self.batched);
@@ -264,6 +293,13 @@ impl Evidence {
             let earliest = self.shown.entry(index).or_insert(answer.at_ns);
             *earliest = answer.at_ns.min(*earliest);
         }
+    }
+}
+
+fn charged(record: &Record) -> Option<&PaymentName> {
+    match record {
+        Record::Provider(ProviderEvent { payment, step: ProviderStep::ChargeAccepted, .. }) => Some(payment),
+        _ => None,
     }
 }
 

@@ -11,6 +11,9 @@ use rustc_hash::FxBuildHasher;
 use crate::hash::{Map, Set};
 use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
 
+/// Look-ups that are made together. The table is in no cache, and a processor waits for the memory of many at once only in a short loop.
+pub(super) const AT_ONCE: usize = 256;
+
 #[derive(Debug, Default)]
 pub struct Links {
     lots: usize,
@@ -27,14 +30,24 @@ impl Links {
     pub fn read(history: &Path, lots: usize) -> Self {
         let mut links = Self { lots, ..Self::default() };
         let Ok(mut reader) = HistoryReader::open(history) else { return links };
-        while let Ok(Some((payment, order))) = reader.next_recorded_payment() {
-            let order = hash(&order);
-            let first = *links.orders.entry(hash(&payment)).or_insert(order);
-            if first != order {
-                links.entangled.extend([first, order]);
+        let payments = std::iter::from_fn(|| reader.next_recorded_payment().ok().flatten());
+        let mut hashes = payments.map(|(payment, order)| (hash(&payment), hash(&order))).fuse().peekable();
+        while hashes.peek().is_some() {
+            let some: Vec<(u64, u64)> = hashes.by_ref().take(AT_ONCE).collect();
+            for (payment, order) in some {
+                let first = *links.orders.entry(payment).or_insert(order);
+                if first != order {
+                    links.entangled.extend([first, order]);
+                }
             }
         }
         links
+    }
+
+    /// Has the processor fetch what [`Self::of_payment`] is about to look up.
+    pub fn announce<'a>(&self, payments: impl Iterator<Item = &'a PaymentName>) {
+        let hashes: Vec<u64> = payments.map(hash).collect();
+        std::hint::black_box(hashes.iter().filter(|payment| self.orders.contains_key(payment)).count());
     }
 
     #[must_use]

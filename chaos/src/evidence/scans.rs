@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 use std::io;
 
-use super::links::Links;
+use super::ahead::ahead;
+use super::links::{AT_ONCE, Links};
 use super::spill::Sorter;
 use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
@@ -104,40 +105,58 @@ impl Scans {
     #[must_use]
     pub fn read(folder: &RunFolder, nodes: &[u16], links: &Links, lots: &mut Sorter<(u16, Scanned)>) -> Self {
         let mut scans = Self::default();
-        for node in nodes {
-            match scans.read_one(folder, *node, links, lots) {
-                Ok(scan) => {
-                    scans.of_nodes.insert(*node, scan);
+        std::thread::scope(|scope| {
+            // To tell replicas apart is to wait for the disk, to sort one is work.
+            let heads = ahead(scope, 1, nodes.iter().map(|node| (*node, head(folder, *node))));
+            for (node, head) in heads {
+                match head.and_then(|head| scans.read_one(folder, head, links, lots)) {
+                    Ok(scan) => drop(scans.of_nodes.insert(node, scan)),
+                    Err(cause) => scans.gaps.push(format!("scan of node {node}: {cause}")),
                 }
-                Err(cause) => scans.gaps.push(format!("scan of node {node}: {cause}")),
             }
-        }
+        });
         scans
     }
 
     /// Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
-    fn read_one(&self, folder: &RunFolder, node: u16, links: &Links, lots: &mut Sorter<(u16, Scanned)>) -> io::Result<Scan> {
-        let mut reader = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?;
-        let Some(Item::Header(header)) = reader.next().transpose()?.and_then(|first| first.item) else {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not begin with a header"));
-        };
-        let fingerprint = reader.fingerprint_of_the_rest()?;
-        if let Some(same) = self.of_nodes.values().find(|scan| scan.fingerprint == fingerprint) {
-            return Ok(Scan { header, ..same.clone() });
+    fn read_one(
+        &self,
+        folder: &RunFolder,
+        mut scan: Scan,
+        links: &Links,
+        lots: &mut Sorter<(u16, Scanned)>,
+    ) -> io::Result<Scan> {
+        if let Some(same) = self.of_nodes.values().find(|other| other.fingerprint == scan.fingerprint) {
+            return Ok(Scan { header: scan.header, ..same.clone() });
         }
-        let mut scan = Scan { header, series: Vec::new(), policies: Vec::new(), fingerprint, kept_as: node };
+        let (node, mut records) = (scan.kept_as, Vec::new());
+        let mut sort = |records: &mut Vec<Scanned>| {
+            links.announce(records.iter().filter_map(Scanned::payment));
+            records.drain(..).try_for_each(|record| lots.put(record.lot(links), &(node, record)))
+        };
         for message in DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?.skip(1) {
             match message?.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
                 Item::Series(series) => scan.series.push(series),
                 Item::Policy(policy) => scan.policies.push(wire::policy(&policy)),
-                item => {
-                    let record = Scanned::of(item)?;
-                    lots.put(record.lot(links), &(node, record))?;
-                }
+                item => records.push(Scanned::of(item)?),
+            }
+            if records.len() == AT_ONCE {
+                sort(&mut records)?;
             }
         }
+        sort(&mut records)?;
         Ok(scan)
     }
+}
+
+/// A node's scan, without any of its records yet.
+fn head(folder: &RunFolder, node: u16) -> io::Result<Scan> {
+    let mut reader = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?;
+    let Some(Item::Header(header)) = reader.next().transpose()?.and_then(|first| first.item) else {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not begin with a header"));
+    };
+    let fingerprint = reader.fingerprint_of_the_rest()?;
+    Ok(Scan { header, series: Vec::new(), policies: Vec::new(), fingerprint, kept_as: node })
 }
 
 impl Scanned {
@@ -159,6 +178,13 @@ impl Scanned {
                 Self::Stamping(order, document, seen)
             }
         })
+    }
+
+    fn payment(&self) -> Option<&PaymentName> {
+        match self {
+            Self::Payment(PaymentSeen { payment, .. }) | Self::Refund(RefundSeen { payment, .. }) => Some(payment),
+            Self::Order(_) | Self::Stamping(..) => None,
+        }
     }
 
     fn lot(&self, links: &Links) -> usize {

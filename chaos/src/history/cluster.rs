@@ -105,8 +105,10 @@ pub struct StatusSample {
     pub digest: Text,
     /// At `applied_index`.
     pub totals: Option<LedgerTotals>,
-    /// Last, for it is missing in histories of earlier versions.
-    pub member: MemberId,
+    /// Not told by a node that has no id yet.
+    pub member: Appended,
+    /// Of the newest snapshot that this process took over from another node.
+    pub installed_index: Appended,
 }
 
 impl StatusSample {
@@ -114,13 +116,13 @@ impl StatusSample {
     /// back under another one; before that it is the node's own number.
     #[must_use]
     pub fn member(&self) -> u64 {
-        if self.member == MemberId::default() { self.node.into() } else { self.member.0 }
+        if self.member == Appended::default() { self.node.into() } else { self.member.0 }
     }
 }
 
-/// 0: not told, which is as a node begins.
+/// A number at the end of its record, which histories of earlier versions lack. 0: not told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct MemberId(pub u64);
+pub struct Appended(pub u64);
 
 /// What a node has taken of the machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The bytes of a record. A call and its answer together take 64 to 128 bytes. A record must be used up.
 
-use super::cluster::{FaultEvent, FaultStage, Footprint, MemberId, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
+use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::record::{
@@ -50,8 +50,8 @@ impl Coded for OpId {
     }
 }
 
-/// The end of a status, and of its record: a history from before nodes came to have other ids ends without it.
-impl Coded for MemberId {
+/// In a history of an earlier version the record ends before it.
+impl Coded for Appended {
     fn put(&self, out: &mut Vec<u8>) {
         self.0.put(out);
     }
@@ -101,7 +101,7 @@ coded_struct! {
     ProviderEvent { at_ns, payment, order, amount_idr, step }
     StatusSample {
         at_ns, node, role, term, voted_for, leader, last_log_index, committed_index, applied_index, snapshot_index, purged_index, digest,
-        totals, member
+        totals, member, installed_index
     }
     LedgerTotals {
         orders_awaiting_payment, orders_issued, orders_cancelled, orders_expired, serials_issued, payments_applied, payments_refund_due,
@@ -210,7 +210,8 @@ mod tests {
         let status = StatusSample {
             digest: "ab".into(),
             totals: Some(LedgerTotals { received_idr: -1, ..Default::default() }),
-            member: MemberId(5),
+            member: Appended(5),
+            installed_index: Appended(300),
             ..Default::default()
         };
         let exited = ProcessStep::Exited { code: None, signal: Some(9) };
@@ -235,9 +236,9 @@ mod tests {
 
     #[test]
     fn a_status_of_an_earlier_version_is_of_the_member_that_has_the_nodes_number() {
-        let told = StatusSample { node: 3, member: MemberId(5), ..StatusSample::default() };
+        let told = StatusSample { node: 3, member: Appended(5), ..StatusSample::default() };
         let bytes = encoded(&Record::Status(Box::new(told)));
-        let members = [&bytes[..], &bytes[..bytes.len() - 1]].map(|bytes| match decode(bytes) {
+        let members = [&bytes[..], &bytes[..bytes.len() - 2]].map(|bytes| match decode(bytes) {
             Ok(Record::Status(sample)) => sample.member(),
             other => panic!("{other:?}"),
         });

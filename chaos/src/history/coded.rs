@@ -134,17 +134,26 @@ impl<const N: usize> Coded for [u8; N] {
 
 impl Coded for Text {
     fn put(&self, out: &mut Vec<u8>) {
-        (self.len() as u64).put(out);
-        out.extend_from_slice(self.as_bytes());
+        put_text(self, out);
     }
 
     #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        let length = usize::try_from(u64::get(input)?).map_err(|_| Malformed("a text"))?;
-        let (bytes, rest) = input.split_at_checked(length).ok_or(Malformed("a text"))?;
-        *input = rest;
-        std::str::from_utf8(bytes).map(Into::into).map_err(|_| Malformed("a text in UTF-8"))
+        get_text(input).map(Into::into)
     }
+}
+
+#[inline]
+pub(super) fn put_text(text: &str, out: &mut Vec<u8>) {
+    (text.len() as u64).put(out);
+    out.extend_from_slice(text.as_bytes());
+}
+
+#[inline]
+pub(super) fn get_text<'a>(input: &mut &'a [u8]) -> Decoded<&'a str> {
+    let length = usize::try_from(u64::get(input)?).map_err(|_| Malformed("a text"))?;
+    let bytes = input.split_off(..length).ok_or(Malformed("a text"))?;
+    std::str::from_utf8(bytes).map_err(|_| Malformed("a text in UTF-8"))
 }
 
 impl<T: Coded> Coded for Option<T> {

@@ -11,17 +11,19 @@ pub mod delimited;
 pub mod faults_on;
 pub mod folder;
 pub mod lists;
+mod payment_id;
 pub mod reader;
 pub mod record;
 pub mod seen;
 pub mod wire;
 pub mod writer;
 
-pub use cluster::{FaultEvent, FaultStage, Footprint, MemberId, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
+pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use faults_on::FaultsOn;
 pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
+pub use payment_id::PaymentId;
 pub use reader::{HistoryError, HistoryReader};
 pub use record::{
     Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose,

@@ -1,7 +1,8 @@
 //! Streams the records of a history file, and tells damage from the end.
 
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{self, Read};
+use std::ops::Range;
 use std::path::Path;
 
 use super::codec;
@@ -11,6 +12,8 @@ use super::writer::{FRAME_BYTES, MAGIC};
 
 /// Bytes of one record: far above an answer with long texts.
 const RECORD_BYTES_MAX: u32 = 1 << 20;
+/// Read at once: little enough to stay in the processor's cache.
+const READ_BYTES: usize = if cfg!(test) { 64 } else { 256 << 10 };
 
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
@@ -27,9 +30,13 @@ pub enum HistoryError {
 
 /// An iterator over the records. After an error there are no more: what follows damage cannot be told from noise.
 #[derive(Debug)]
-pub struct HistoryReader<R = BufReader<File>> {
+pub struct HistoryReader<R = File> {
     input: R,
-    body: Vec<u8>,
+    /// Records are decoded where they were read to.
+    buffer: Vec<u8>,
+    unread: Range<usize>,
+    /// Of the first record in there, with its frame.
+    record_bytes: usize,
     records: u64,
     at_byte: u64,
     ended: bool,
@@ -39,7 +46,7 @@ impl HistoryReader {
     /// # Errors
     /// The file cannot be opened, or does not begin as a history.
     pub fn open(path: &Path) -> Result<Self, HistoryError> {
-        Self::new(BufReader::with_capacity(1 << 20, File::open(path)?))
+        Self::new(File::open(path)?)
     }
 }
 
@@ -51,13 +58,21 @@ impl<R: Read> HistoryReader<R> {
         if read_up_to(&mut input, &mut magic)? < magic.len() || magic != *MAGIC {
             return Err(HistoryError::Format);
         }
-        Ok(Self { input, body: Vec::new(), records: 0, at_byte: MAGIC.len() as u64, ended: false })
+        Ok(Self {
+            input,
+            buffer: Vec::new(),
+            unread: 0..0,
+            record_bytes: 0,
+            records: 0,
+            at_byte: MAGIC.len() as u64,
+            ended: false,
+        })
     }
 
     fn read_one(&mut self) -> Result<Option<Record>, HistoryError> {
         let Some(checksum) = self.read_body()? else { return Ok(None) };
         self.verify(checksum)?;
-        let record = codec::decode(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
+        let record = codec::decode(self.body()).map_err(|Malformed(what)| self.damaged(what))?;
         self.step();
         Ok(Some(record))
     }
@@ -69,7 +84,7 @@ impl<R: Read> HistoryReader<R> {
     /// As of the iterator.
     pub fn next_recorded_payment(&mut self) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
         while let Some(checksum) = self.read_body()? {
-            let found = codec::recorded_payment(&self.body).map_err(|Malformed(what)| self.damaged(what))?;
+            let found = codec::recorded_payment(self.body()).map_err(|Malformed(what)| self.damaged(what))?;
             if found.is_some() {
                 self.verify(checksum)?;
                 self.step();
@@ -80,34 +95,49 @@ impl<R: Read> HistoryReader<R> {
         Ok(None)
     }
 
-    /// Fills `body` with the next record's bytes, and returns the checksum that they must have; `None` at the end.
+    /// Has the next record whole in the buffer, and returns the checksum that its body must have; `None` at the end.
+    #[inline]
     fn read_body(&mut self) -> Result<Option<u32>, HistoryError> {
-        let mut head = [0; FRAME_BYTES];
-        match read_up_to(&mut self.input, &mut head)? {
-            0 => return Ok(None),
-            FRAME_BYTES => {}
-            _ => return Err(self.torn()),
-        }
-        let length = u32::from_le_bytes([head[0], head[1], head[2], head[3]]);
-        let checksum = u32::from_le_bytes([head[4], head[5], head[6], head[7]]);
+        let unread = self.fill(FRAME_BYTES)?;
+        let Some(&[l0, l1, l2, l3, c0, c1, c2, c3]) = unread.first_chunk::<FRAME_BYTES>() else {
+            return if unread.is_empty() { Ok(None) } else { Err(self.torn()) };
+        };
+        let length = u32::from_le_bytes([l0, l1, l2, l3]);
         if length > RECORD_BYTES_MAX {
             return Err(self.damaged("its length is impossible"));
         }
-        self.body.resize(length as usize, 0);
-        if read_up_to(&mut self.input, &mut self.body)? < self.body.len() {
+        self.record_bytes = FRAME_BYTES + length as usize;
+        if self.fill(self.record_bytes)?.len() < self.record_bytes {
             return Err(self.torn());
         }
-        Ok(Some(checksum))
+        Ok(Some(u32::from_le_bytes([c0, c1, c2, c3])))
+    }
+
+    /// What was not stepped over yet: less than `wanted` only at the end of the input.
+    #[inline]
+    fn fill(&mut self, wanted: usize) -> io::Result<&[u8]> {
+        if self.unread.len() < wanted {
+            self.buffer.copy_within(self.unread.clone(), 0);
+            let (left, room) = (self.unread.len(), wanted.max(READ_BYTES));
+            self.buffer.resize(room, 0);
+            self.unread = 0..left + read_up_to(&mut self.input, &mut self.buffer[left..])?;
+        }
+        Ok(&self.buffer[self.unread.clone()])
+    }
+
+    fn body(&self) -> &[u8] {
+        &self.buffer[self.unread.start..][FRAME_BYTES..self.record_bytes]
     }
 
     fn verify(&self, checksum: u32) -> Result<(), HistoryError> {
-        if crc32fast::hash(&self.body) == checksum { Ok(()) } else { Err(self.damaged("its checksum differs")) }
+        if crc32fast::hash(self.body()) == checksum { Ok(()) } else { Err(self.damaged("its checksum differs")) }
     }
 
-    /// Behind the record in `body`.
+    /// Behind the record that was read.
     fn step(&mut self) {
         self.records += 1;
-        self.at_byte += (FRAME_BYTES + self.body.len()) as u64;
+        self.unread.start += self.record_bytes;
+        self.at_byte += self.record_bytes as u64;
     }
 
     fn torn(&self) -> HistoryError {

@@ -7,6 +7,7 @@ use ecow::EcoString;
 
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
+use super::payment_id::PaymentId;
 use super::seen::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 
 /// Short text, kept whole: names, reasons, codes.
@@ -38,7 +39,7 @@ impl std::fmt::Display for Place {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PaymentName {
     pub gateway: Text,
-    pub payment_id: Text,
+    pub payment_id: PaymentId,
 }
 
 #[derive(Debug, Clone, PartialEq)]

@@ -18,6 +18,14 @@ pub enum LoggedCommand {
     ExpireOrders { limit: u32 },
 }
 
+impl LoggedCommand {
+    /// That it records.
+    #[must_use]
+    pub fn payment(&self) -> Option<&PaymentName> {
+        if let Self::Client(Request::RecordPayment { payment, .. }) = self { Some(payment) } else { None }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
     pub term: u64,

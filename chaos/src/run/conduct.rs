@@ -63,7 +63,7 @@ pub(super) async fn conduct(
         facts.write(folder).context("writing run.json")?;
     }
 
-    let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, scenario.clients.attempt_deadline.get());
+    let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
     let codes = SerialCodes::from_hex(cluster.serial_key()).context("the drill's own serial key")?;
     let market = Market::new(client, scenario, Arc::clone(gauges), codes);
     for series in &scenario.traffic.series {

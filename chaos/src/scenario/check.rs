@@ -103,6 +103,7 @@ fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     span_within("clients.retry_pause", clients.retry_pause, Duration::from_millis(1), limits::DELAY_MAX)?;
     span_within("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get(), limits::DELAY_MAX)?;
     within("clients.attempts_max", clients.attempts_max, 1, limits::ATTEMPTS_MAX)?;
+    within("clients.connection_calls_max", clients.connection_calls_max, 1, limits::CONNECTION_CALLS_MAX)?;
     within("clients.buyers_in_flight_max", clients.buyers_in_flight_max, 1, limits::BUYERS_IN_FLIGHT_MAX)
 }
 

@@ -156,6 +156,8 @@ pub struct Clients {
     pub attempts_max: u32,
     /// Buyers at once; arrivals beyond are counted as shed by the tool.
     pub buyers_in_flight_max: u32,
+    /// Single calls on one connection at once: no more than are answered within a deadline. Others wait as long for a place.
+    pub connection_calls_max: u32,
 }
 
 impl Default for Clients {
@@ -167,6 +169,7 @@ impl Default for Clients {
             retry_pause_max: Span::from_millis(2_000),
             attempts_max: 60,
             buyers_in_flight_max: 20_000,
+            connection_calls_max: crate::limits::CONNECTION_CALLS_MAX,
         }
     }
 }

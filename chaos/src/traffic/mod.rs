@@ -150,7 +150,7 @@ pub(crate) mod tests {
             NodeAddress { node, client: address(), admin: address(), webhook: address(), door: Door::default() }
         };
         let addresses: Vec<_> = ports.iter().zip(1..).map(address).collect();
-        let client = Client::new(&addresses, &GatewaySecrets::default(), &recorder, scenario.clients.attempt_deadline.get());
+        let client = Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
         let market = Market::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
         (market, OnFile { folder, writer })
     }

@@ -164,7 +164,7 @@ fn v20_a_snapshot_that_had_to_be_installed() {
                 if samples == 5 {
                     installed = sample.applied_index;
                 }
-                (sample.snapshot_index, sample.purged_index) = (installed, installed);
+                sample.installed_index = Appended(installed);
             }
         }
         assert!(installed > 0);

@@ -33,7 +33,7 @@ fn its_own(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &
 /// As a new member, which is a learner at first.
 fn comes_back_anew(run: &mut Run, lost: (u16, u64)) {
     for (nth, sample) in its_own(run, lost).enumerate() {
-        sample.member = MemberId(4);
+        sample.member = Appended(4);
         if nth == 0 {
             sample.role = NodeRole::Learner;
         }
@@ -66,7 +66,7 @@ fn a_node_that_comes_back_as_a_new_member_is_as_it_should_be() {
         // It had nothing when it was started.
         let first = its_own(run, lost).next().unwrap();
         (first.member, first.role, first.term, first.voted_for, first.leader) =
-            (MemberId(u64::from(lost.0)), NodeRole::Uninitialized, 0, 0, 0);
+            (Appended(u64::from(lost.0)), NodeRole::Uninitialized, 0, 0, 0);
         its_own(run, lost).nth(1).unwrap().role = NodeRole::Learner;
     });
     let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();

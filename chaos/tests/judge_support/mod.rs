@@ -17,7 +17,7 @@ use std::path::Path;
 use rand::{Rng, RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos::history::*;
-use stampede_chaos::model::{Answer, Ledger, LoggedCommand, Reply, event_of};
+use stampede_chaos::model::{Answer, Ledger, LoggedCommand, Reply, event_of, order_text};
 use stampede_chaos::proto::admin;
 use stampede_chaos::serial_code::SerialCodes;
 
@@ -272,7 +272,9 @@ impl Maker {
         let mut order = [0; 16];
         order[..4].copy_from_slice(&number.to_be_bytes());
         self.random.fill_bytes(&mut order[8..]);
-        let payment = PaymentName { gateway: "midtrans".into(), payment_id: format!("pay-{number}").into() };
+        // As in a drill, every other name is a whole order id and more: those take the judge's time and memory.
+        let name = if number.is_multiple_of(2) { format!("pay-{number}") } else { format!("{}-1", order_text(order)) };
+        let payment = PaymentName { gateway: "midtrans".into(), payment_id: name.into() };
         let amount_idr = i64::from(number % 3 + 1) * 10_000;
         Buyer { order, session: number % 997, next: Step::Place, payment, amount_idr, is_plain: false }
     }
@@ -482,7 +484,8 @@ impl Maker {
                 purged_index: 0,
                 digest: digest(index).into(),
                 totals: Some(self.ledger.totals),
-                member: MemberId(node.into()),
+                member: Appended(node.into()),
+                installed_index: Appended::default(),
             })));
             for log_index in (self.digests_told..=index).filter(|index| index.is_multiple_of(DIGEST_STRIDE)) {
                 let digest = digest(log_index).into();

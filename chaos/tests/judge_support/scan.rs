@@ -185,7 +185,7 @@ pub(super) fn wire_command(request: &Request) -> admin::LoggedCommand {
         }),
         Request::RecordPayment { payment, order, amount_idr } => Command::RecordPayment(v1::RecordPaymentRequest {
             gateway: payment.gateway.into(),
-            payment_id: payment.payment_id.into(),
+            payment_id: payment.payment_id.to_string(),
             order_id: order_text(order),
             amount_idr,
         }),
@@ -196,7 +196,7 @@ pub(super) fn wire_command(request: &Request) -> admin::LoggedCommand {
         }
         Request::SettleRefund { payment, amount_idr, reference } => Command::SettleRefund(admin::SettleRefundRequest {
             gateway: payment.gateway.into(),
-            payment_id: payment.payment_id.into(),
+            payment_id: payment.payment_id.to_string(),
             amount_idr,
             reference: reference.into(),
         }),

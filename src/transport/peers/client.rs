@@ -160,6 +160,7 @@ impl GrpcPeerLink {
 }
 
 /// `unacknowledged_max`: heeded on Linux.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
 fn connect_lazily(address: &str, unacknowledged_max: Option<Duration>) -> Result<Client, String> {
     let mut tcp = HttpConnector::new();
     tcp.set_nodelay(true);
