@@ -37,13 +37,14 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "run.json: serial_key is not 64 hexadecimal digits"))?;
     let reading = lap.ms();
     let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, &scratch, &folder.events())?;
+    let sorted = parts.into_lots(&mut evidence)?;
     let replaying = lap.ms();
-    let (mut of_lots, moments) = OfLots::judge(&evidence, &parts.lots, &codes)?;
+    let (mut of_lots, moments) = OfLots::judge(&evidence, &sorted, &codes)?;
     evidence.moments = moments;
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
     // To remove gigabytes of files takes as long.
-    let (findings, ()) = beside(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(parts));
+    let (findings, ()) = beside(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
     let judging_ms = JudgingMs { reading, replaying, lots, whole: lap.ms() };
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
     if let Some(guard) = &evidence.facts.stopped_by {

@@ -6,7 +6,6 @@ use std::ops::Bound::{Excluded, Unbounded};
 use indexmap::map::Slice;
 
 use super::differences::{order_difference, payment_difference, refund_difference};
-use crate::hash::Table;
 use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period};
 use crate::model::{Ledger, Order, Payment, Refund, order_text};
 
@@ -15,7 +14,10 @@ pub(super) fn orders_fault(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen
         (list.states.is_empty() || list.states.contains(&order.state))
             && list.account.as_ref().is_none_or(|account| *account == order.account)
     };
-    let placed = within(&ledger.orders, list.placed, |order| order.placed_at_ms);
+    // Where more is said to follow, no id beyond those that are shown can be missing.
+    let last = shown.iter().map(|seen| seen.order).max().filter(|_| has_more);
+    let rows = last.map_or(ledger.orders.len(), |last| ledger.rows_up_to(last));
+    let placed = within(&ledger.orders[..rows], list.placed, |order| order.placed_at_ms);
     let behind = placed.iter().filter(|(id, _)| list.after.is_none_or(|after| **id > after));
     let wanted = behind.filter(|(_, order)| is_wanted(order)).map(|(id, _)| *id);
     let shown_ids = shown.iter().map(|seen| seen.order).collect();
@@ -37,7 +39,7 @@ pub(super) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[Payme
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
     // Those that are owed back stand in the order of the list: a page of them alone costs no more than its length.
     let page = if list.states.is_empty() || list.states.contains(&PaymentState::Applied) {
-        let recorded = within(&ledger.payments, list.recorded, |payment| payment.recorded_at_ms);
+        let recorded = within(ledger.payments.as_slice(), list.recorded, |payment| payment.recorded_at_ms);
         let wanted = recorded.iter().filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
         Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
     } else {
@@ -71,7 +73,7 @@ fn state(refund: Option<&Refund>) -> PaymentState {
 }
 
 /// Rows stand in the order of time: those of a period.
-fn within<K, V>(rows: &Table<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -> &Slice<K, V> {
+fn within<K, V>(rows: &Slice<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -> &Slice<K, V> {
     let from = rows.partition_point(|_, row| at_ms(row) < period.from_ms);
     let until = if period.until_ms == 0 { rows.len() } else { rows.partition_point(|_, row| at_ms(row) < period.until_ms) };
     rows.get_range(from..until.max(from)).expect("within the rows")

@@ -111,7 +111,7 @@ pub(super) fn paid_back() -> PaymentSeen {
         order: OTHER_ORDER,
         recorded: at(7),
         recorded_at_ms: 70,
-        refund: Some(refund),
+        refund: Some(refund.into()),
         ..payment(PaymentOutcome::Applied)
     }
 }

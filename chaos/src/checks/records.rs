@@ -1,37 +1,22 @@
 //! The records of a scan, each compared with what the model holds after the same log index.
 
-use std::io;
-use std::ops::Range;
-
 use super::Finding;
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
-use crate::evidence::{Lots, Scan, Scanned, beside};
+use crate::evidence::{Common, Links, ScanSorter, Scanned};
 use crate::hash::Set;
 use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
 use crate::model::{Ledger, Order, Series, order_text, series_code};
-use crate::proto::admin;
+use crate::proto::admin::{self, ScanHeader};
 
-/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there.
-///
-/// # Errors
-/// What was sorted cannot be read.
-pub(super) fn compare(ledger: &Ledger, node: u16, scan: &Scan, lots: &Lots, finding: &mut Finding) -> io::Result<()> {
-    let index = scan.header.applied_index;
-    let compare_some = |stacks: Range<usize>| {
-        let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
-        let mut faults = Faults { finding: &mut finding, node, index };
-        lots.read_records(stacks, node, |records| there.take(records, &mut faults))?;
-        Ok::<_, io::Error>((there, finding))
-    };
-    let half = lots.stacks() / 2;
-    let (first, second) = beside(|| compare_some(0..half), || compare_some(half..lots.stacks()));
-    let ((first, of_first), (second, of_second)) = (first?, second?);
-    finding.merge(of_first);
-    finding.merge(of_second);
-    let mut faults = Faults { finding, node, index };
-    all_is_there(ledger, &[first, second], &mut faults);
-    compare_common(ledger, scan, &mut faults);
-    Ok(())
+/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there. Of a scan that cannot be read to
+/// its end nothing is said: it is a gap of the evidence.
+pub(super) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &Links) -> Finding {
+    let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
+    let mut faults = Faults { finding: &mut finding, node, index: header.applied_index };
+    let Some(common) = scans.sort(node, links, |records| there.take(records, &mut faults)) else { return Finding::default() };
+    all_is_there(ledger, &there, &mut faults);
+    compare_common(ledger, header, common, &mut faults);
+    finding
 }
 
 /// Of one scan.
@@ -65,7 +50,7 @@ impl Faults<'_> {
 }
 
 /// What belongs to no order: series, policies, and the time.
-fn compare_common(ledger: &Ledger, scan: &Scan, faults: &mut Faults) {
+fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Faults) {
     let policies = || (1..).zip(&ledger.policies);
     for seen in &scan.policies {
         let model = policies().find(|(version, _)| *version == seen.version);
@@ -85,13 +70,13 @@ fn compare_common(ledger: &Ledger, scan: &Scan, faults: &mut Faults) {
     if scan.series.len() != ledger.series.len() {
         faults.add(|| format!("{} series are there, {} in the log", scan.series.len(), ledger.series.len()));
     }
-    let time_ms = scan.header.totals.as_ref().map(|totals| totals.ledger_time_ms);
+    let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
         faults.add(|| format!("the ledger's time is {time_ms:?}, the log makes it {}", ledger.now_ms));
     }
 }
 
-/// Which of the model's records a part of a scan has shown.
+/// Which of the model's records a scan has shown.
 struct There<'a> {
     ledger: &'a Ledger,
     /// As they stand in the model: these are millions.
@@ -143,18 +128,18 @@ impl<'a> There<'a> {
     }
 }
 
-fn all_is_there(ledger: &Ledger, parts: &[There], faults: &mut Faults) {
+fn all_is_there(ledger: &Ledger, there: &There, faults: &mut Faults) {
     for (row, (id, order)) in ledger.orders.iter().enumerate() {
-        faults.modelled(parts.iter().any(|there| there.orders[row]), || order_name(*id));
+        faults.modelled(there.orders[row], || order_name(*id));
         for (document, _) in stampings(order) {
-            faults.modelled(parts.iter().any(|there| there.stampings.contains(&(*id, document))), || stamping_name(*id));
+            faults.modelled(there.stampings.contains(&(*id, document)), || stamping_name(*id));
         }
     }
     for (row, name) in ledger.payments.keys().enumerate() {
-        faults.modelled(parts.iter().any(|there| there.payments[row]), || payment_name(name));
+        faults.modelled(there.payments[row], || payment_name(name));
     }
     for name in ledger.refunds.keys() {
-        faults.modelled(parts.iter().any(|there| there.refunds.contains(name)), || refund_name(name));
+        faults.modelled(there.refunds.contains(name), || refund_name(name));
     }
 }
 
@@ -201,7 +186,7 @@ mod tests {
         let mut ledger = ledger();
         ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
         let mut finding = Finding::default();
-        all_is_there(&ledger, &[There::nothing_of(&ledger)], &mut Faults { finding: &mut finding, node: 2, index: 10 });
+        all_is_there(&ledger, &There::nothing_of(&ledger), &mut Faults { finding: &mut finding, node: 2, index: 10 });
         let names = [
             &format!("order {}", order_text(ORDER)),
             &format!("a stamp of order {} on a document", order_text(ORDER)),

@@ -102,7 +102,8 @@ fn late(evidence: &Evidence, window: &Window, healthy_ns: u64, bound_ms: u64, wh
 }
 
 /// Why what was seen in `window` may be the tool's doing, or the machine's. Of calls that go out one by one the first send waits for nothing but the
-/// tool; what goes through a stream waits for that, and a repetition for what was before it.
+/// tool; what goes through a stream waits for that, and a repetition for what was before it. (To wait for a place on a connection is no
+/// excuse: the places are taken by calls that the node has not answered.)
 pub(super) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {
     let calls = || evidence.moments.iter();
     if !calls().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use super::watched::Watch;
 use super::{Finding, reads, records};
 use crate::evidence::reads::ReadAt;
-use crate::evidence::{Command, Evidence, Expiry, Links, Lots, Parts, Piece, Scratch, Sorted, Sorter, ahead};
+use crate::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorted, Sorter, ahead};
 use crate::hash::Map;
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
@@ -83,19 +83,19 @@ impl Replay {
         scratch: &Scratch,
         events: &Path,
     ) -> io::Result<(Self, Finding)> {
-        let commands = Sorter::create(scratch, parts.lots.count)?;
-        let Parts { links, lots, reads } = parts;
+        let commands = Sorter::create(scratch, parts.lots)?;
+        let Parts { links, pieces, scans, reads, .. } = parts;
         let links: &Links = links;
         let (to, taken) = sync_channel(HANDED_MAX);
         let handed = Handed { to, entries: Vec::new(), commands: 0 };
         let (replay, sorted) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || hand_out(taken, links, commands, Watch::open(events)));
             let entries = evidence.log.read_entries().map(|entries| ahead(scope, ENTRIES_AT_ONCE, entries));
-            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, lots, codes, handed));
+            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
             (replay, hand_out.join().expect("it does not panic"))
         });
         let (sorted, watch) = sorted?;
-        lots.pieces.push(sorted);
+        pieces.push(sorted);
         Ok((replay?, watch.finish(&evidence.log)))
     }
 
@@ -103,7 +103,7 @@ impl Replay {
         evidence: &Evidence,
         entries: impl Iterator<Item = io::Result<(u64, Entry)>>,
         reads: &mut crate::evidence::Reads,
-        lots: &Lots,
+        (scans, links): (&mut ScanSorter, &Links),
         codes: &SerialCodes,
         mut handed: Handed,
     ) -> io::Result<Self> {
@@ -126,7 +126,7 @@ impl Replay {
             }
             if scanned.contains(&log_index) {
                 for (node, scan) in evidence.distinct_scans().filter(|(_, scan)| scan.header.applied_index == log_index) {
-                    records::compare(&ledger, node, scan, lots, &mut replay.records)?;
+                    replay.records.merge(records::compare(&ledger, node, &scan.header, scans, links));
                 }
             }
         }

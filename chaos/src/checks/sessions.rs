@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn a_payment_tells_when_its_order_was_issued_and_when_it_was_void() {
         let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
-        let paid_back = PaymentSeen { refund: Some(refund), ..payment(PaymentOutcome::Applied) };
+        let paid_back = PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
         let request = Request::GetPayment { payment: paid_back.payment.clone(), consistency: Consistency::Linearizable };
         let told = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
         use OrderState::{AwaitingPayment, Issued, Voided};

@@ -125,25 +125,40 @@ struct NodeClient {
     places: Places,
 }
 
+/// Matches the requests that go to the operators' port.
+macro_rules! of_operators {
+    () => {
+        Request::OpenSeries { .. }
+            | Request::SettleRefund { .. }
+            | Request::SetPolicy { .. }
+            | Request::GetPolicy
+            | Request::ListRefundsDue { .. }
+            | Request::ListOrders(_)
+            | Request::ListPayments(_)
+    };
+}
+
 /// For calls that have left and are not answered, whether their callers still wait or not.
 struct Places {
     public: Arc<Semaphore>,
     gateways: Arc<Semaphore>,
+    operators: Arc<Semaphore>,
     webhook: Arc<Semaphore>,
 }
 
 impl Places {
     fn new(connection_calls_max: u32) -> Self {
-        let [public, gateways, webhook] = [connection_calls_max, connection_calls_max, limits::NOTICES_AT_ONCE_MAX]
-            .map(|count| Arc::new(Semaphore::new(count as usize)));
-        Self { public, gateways, webhook }
+        let places = |count: u32| Arc::new(Semaphore::new(count as usize));
+        let [public, gateways, operators] = [connection_calls_max; 3].map(places);
+        Self { public, gateways, operators, webhook: places(limits::NOTICES_AT_ONCE_MAX) }
     }
 
-    /// Operators are few, and counted with the portal.
+    /// Of the connection that it is sent on.
     fn of(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
             (Way::Webhook(_), _) => &self.webhook,
             (_, Request::RecordPayment { .. }) => &self.gateways,
+            (_, of_operators!()) => &self.operators,
             _ => &self.public,
         }
     }
@@ -357,13 +372,7 @@ async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>)
         Request::VerifySerial { code, consistency, document } => {
             public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
         }
-        Request::OpenSeries { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_) => operators::call_operators(operators, request, deadline).await,
+        of_operators!() => operators::call_operators(operators, request, deadline).await,
     }
 }
 
@@ -408,5 +417,6 @@ mod tests {
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
         let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
         assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");
+        assert!(matches!(send(&Request::GetPolicy).await, Outcome::Unknown { .. }), "and so have operators");
     }
 }

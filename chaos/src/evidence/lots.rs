@@ -129,24 +129,6 @@ impl Lots {
         }
         Ok(())
     }
-
-    /// Calls `take` with the records of one replica, lot by lot.
-    ///
-    /// # Errors
-    /// The file cannot be read.
-    pub fn read_records(&self, stacks: Range<usize>, node: u16, mut take: impl FnMut(&[Scanned])) -> io::Result<()> {
-        let mut records = Vec::new();
-        for stack in stacks {
-            let scanned = self.scanned.load(&self.of_stack(stack))?;
-            self.scanned.announce(&self.of_stack(stack + 1));
-            for number in self.of_stack(stack) {
-                records.clear();
-                scanned.read(number, |(of, record)| records.extend((of == node).then_some(record)))?;
-                take(&records);
-            }
-        }
-        Ok(())
-    }
 }
 
 /// One lot, in memory.
@@ -258,18 +240,5 @@ mod tests {
             lots.read(stack, take).unwrap();
         }
         assert!(orders.into_iter().eq(0..COUNT));
-    }
-
-    #[test]
-    fn the_records_of_a_replica_are_all_its_own_and_no_others() {
-        let run = tempfile::tempdir().unwrap();
-        let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
-        let mut shown = Vec::new();
-        let stamp = |record: &Scanned| match record {
-            Scanned::Stamping(order, _, seen) => (order[0], seen.number),
-            other => panic!("{other:?}"),
-        };
-        lots.read_records(0..lots.stacks(), 2, |records| shown.extend(records.iter().map(stamp))).unwrap();
-        assert!(shown.into_iter().eq((0..COUNT).map(|order| (order, 2))));
     }
 }

@@ -30,12 +30,11 @@ pub use lots::{Command, Expiry, Listed, Lot, Lots, Page, Piece};
 pub use moment::{Asked, Ended, Known, Moment};
 pub use pointed::Pointed;
 pub use reads::Reads;
-pub use scans::{Scan, ScanRecords, Scanned};
+pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
 pub use spill::{Scratch, Sorted, Sorter};
 
 use calls::Calls;
 use reads::Shelves;
-use scans::Scans;
 
 #[derive(Debug, Default)]
 pub struct Evidence {
@@ -76,15 +75,27 @@ pub struct Evidence {
     pub last_ns: u64,
 }
 
-/// What is sorted, to be judged part by part.
+/// What is sorted, or still to be, while the log is replayed.
 pub struct Parts {
     pub links: Links,
-    pub lots: Lots,
+    pub lots: usize,
+    pub pieces: Vec<Sorted<Piece>>,
+    pub scans: ScanSorter,
     pub reads: Reads,
 }
 
+impl Parts {
+    /// Completes `evidence.scans`.
+    ///
+    /// # Errors
+    /// What is sorted cannot be written.
+    pub fn into_lots(self, evidence: &mut Evidence) -> io::Result<Lots> {
+        Ok(Lots { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
+    }
+}
+
 impl Evidence {
-    /// Two files at once: what calls say of payments beside the log, then, sorted by that, the calls beside the scans.
+    /// Two files at once: what calls say of payments beside the log, then, sorted by that, the calls beside the heads of the scans.
     ///
     /// # Errors
     /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.
@@ -93,22 +104,21 @@ impl Evidence {
         evidence.gaps.extend(evidence.facts.problems.clone());
         let lots = lots::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
-        let mut scanned = Sorter::create(scratch, lots)?;
         let (links, log) =
             beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
         evidence.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
         let nodes = evidence.facts.nodes.clone();
         let mut reads = Shelves::create(scratch, evidence.log.last_index())?;
-        let (read, scans) = beside(
+        let (read, (heads, gaps)) = beside(
             || Calls::new(&mut evidence, &links, &mut calls, &mut reads).read(&folder.history()),
-            || Scans::read(folder, &nodes, &links, &mut scanned),
+            || scans::heads(folder, &nodes),
         );
         read?;
         evidence.gaps.extend(evidence.log.hole.clone());
-        evidence.gaps.extend(scans.gaps);
-        evidence.scans = scans.of_nodes;
-        let lots = Lots { count: lots, pieces: vec![calls.finish()?], scanned: scanned.finish()? };
-        Ok((evidence, Parts { links, lots, reads: reads.finish()? }))
+        evidence.gaps.extend(gaps);
+        evidence.scans = heads;
+        let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
+        Ok((evidence, Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? }))
     }
 
     /// One node for each different content: what holds for its records holds for those of the others.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::hash::Hash;
 use std::io;
+use std::path::Path;
 
-use super::ahead::ahead;
+use super::Evidence;
+use super::ahead::handed_over;
 use super::links::{AT_ONCE, Links};
-use super::spill::Sorter;
+use super::spill::{Sorted, Sorter};
 use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
 use crate::history::{
@@ -20,6 +22,7 @@ use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
 #[derive(Debug, Clone)]
 pub struct Scan {
     pub header: ScanHeader,
+    /// (These two are empty until the lots are complete.)
     pub series: Vec<Series>,
     pub policies: Vec<PolicySeen>,
     /// Of the records' bytes.
@@ -94,58 +97,96 @@ fn keep<K: Eq + Hash, V>(there: &mut Map<K, V>, key: K, value: V, doubled: &mut 
     }
 }
 
-/// What was read of the replicas, and what is wrong with others.
-#[derive(Debug, Default)]
-pub struct Scans {
-    pub of_nodes: BTreeMap<u16, Scan>,
-    pub gaps: Vec<String>,
+/// Of each node that has a scan, all but its records; and what is wrong with the others.
+pub(super) fn heads(folder: &RunFolder, nodes: &[u16]) -> (BTreeMap<u16, Scan>, Vec<String>) {
+    let (mut scans, mut gaps) = (BTreeMap::<u16, Scan>::new(), Vec::new());
+    for node in nodes {
+        match head(folder, *node) {
+            Ok(mut scan) => {
+                let same = scans.values().find(|other| other.fingerprint == scan.fingerprint);
+                scan.kept_as = same.map_or(*node, |same| same.kept_as);
+                scans.insert(*node, scan);
+            }
+            Err(cause) => gaps.push(gap(*node, &cause)),
+        }
+    }
+    (scans, gaps)
 }
 
-impl Scans {
-    #[must_use]
-    pub fn read(folder: &RunFolder, nodes: &[u16], links: &Links, lots: &mut Sorter<(u16, Scanned)>) -> Self {
-        let mut scans = Self::default();
-        std::thread::scope(|scope| {
-            // To tell replicas apart is to wait for the disk, to sort one is work.
-            let heads = ahead(scope, 1, nodes.iter().map(|node| (*node, head(folder, *node))));
-            for (node, head) in heads {
-                match head.and_then(|head| scans.read_one(folder, head, links, lots)) {
-                    Ok(scan) => drop(scans.of_nodes.insert(node, scan)),
-                    Err(cause) => scans.gaps.push(format!("scan of node {node}: {cause}")),
-                }
-            }
-        });
-        scans
+fn gap(node: u16, cause: &io::Error) -> String {
+    format!("scan of node {node}: {cause}")
+}
+
+/// The records of a scan that belong to no order.
+#[derive(Debug, Default)]
+pub struct Common {
+    pub series: Vec<Series>,
+    pub policies: Vec<PolicySeen>,
+}
+
+/// Reads the records of each scan once, when the model is at its index: they stand nearly in the model's own order.
+pub struct ScanSorter {
+    folder: RunFolder,
+    lots: Sorter<(u16, Scanned)>,
+    /// By node. Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
+    read: BTreeMap<u16, io::Result<Common>>,
+}
+
+impl ScanSorter {
+    pub(super) fn new(folder: &RunFolder, lots: Sorter<(u16, Scanned)>) -> Self {
+        Self { folder: folder.clone(), lots, read: BTreeMap::new() }
     }
 
-    /// Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
-    fn read_one(
-        &self,
-        folder: &RunFolder,
-        mut scan: Scan,
-        links: &Links,
-        lots: &mut Sorter<(u16, Scanned)>,
-    ) -> io::Result<Scan> {
-        if let Some(same) = self.of_nodes.values().find(|other| other.fingerprint == scan.fingerprint) {
-            return Ok(Scan { header: scan.header, ..same.clone() });
-        }
-        let (node, mut records) = (scan.kept_as, Vec::new());
-        let mut sort = |records: &mut Vec<Scanned>| {
-            links.announce(records.iter().filter_map(Scanned::payment));
-            records.drain(..).try_for_each(|record| lots.put(record.lot(links), &(node, record)))
-        };
-        for message in DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?.skip(1) {
-            match message?.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
-                Item::Series(series) => scan.series.push(series),
-                Item::Policy(policy) => scan.policies.push(wire::policy(&policy)),
-                item => records.push(Scanned::of(item)?),
+    /// Shows a node's records to `look` on their way into the lots, some at a time. `None`: the scan cannot be read to its end.
+    pub fn sort(&mut self, node: u16, links: &Links, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
+        let read = self.read.entry(node).or_insert_with(|| {
+            read_records(&self.folder.scan(node), |records| {
+                look(&records);
+                links.announce(records.iter().filter_map(Scanned::payment));
+                records.into_iter().try_for_each(|record| self.lots.put(record.lot(links), &(node, record)))
+            })
+        });
+        read.as_ref().ok()
+    }
+
+    /// Sorts those that nobody has asked for, and makes each of `evidence.scans` whole, or a gap.
+    ///
+    /// # Errors
+    /// What is sorted cannot be written.
+    pub(super) fn finish(mut self, links: &Links, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
+        for (node, head) in std::mem::take(&mut evidence.scans) {
+            self.sort(head.kept_as, links, |_| {});
+            match &self.read[&head.kept_as] {
+                Ok(Common { series, policies }) => {
+                    evidence.scans.insert(node, Scan { series: series.clone(), policies: policies.clone(), ..head });
+                }
+                Err(cause) => evidence.gaps.push(gap(node, cause)),
             }
-            if records.len() == AT_ONCE {
-                sort(&mut records)?;
-            }
         }
-        sort(&mut records)?;
-        Ok(scan)
+        self.lots.finish()
+    }
+}
+
+/// They are decoded on a thread of their own.
+fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>) -> io::Result<()>) -> io::Result<Common> {
+    let mut common = Common::default();
+    let messages = DelimitedReader::open(scan)?.skip(1);
+    let records = messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
+    std::thread::scope(|scope| {
+        handed_over(scope, AT_ONCE, records).try_for_each(|some| take(some.into_iter().collect::<io::Result<_>>()?))
+    })?;
+    Ok(common)
+}
+
+impl Common {
+    /// Gives back what belongs to an order.
+    fn take(&mut self, message: ScanLedgerResponse) -> io::Result<Option<Scanned>> {
+        match message.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
+            Item::Series(series) => self.series.push(series),
+            Item::Policy(policy) => self.policies.push(wire::policy(&policy)),
+            item => return Scanned::of(item).map(Some),
+        }
+        Ok(None)
     }
 }
 

@@ -53,7 +53,7 @@ pub struct PaymentSeen {
     pub recorded: Place,
     pub recorded_at_ms: i64,
     /// Left out in a scan, which has refunds of their own.
-    pub refund: Option<RefundSeen>,
+    pub refund: Option<Box<RefundSeen>>,
 }
 
 /// Money owed back for one payment.

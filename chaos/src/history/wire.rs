@@ -97,7 +97,7 @@ pub fn payment(wire: &v1::Payment) -> Option<PaymentSeen> {
         recorded: place(wire.recorded?),
         recorded_at_ms: wire.recorded_at_ms,
         refund: match &wire.refund {
-            Some(owed) => Some(refund(owed)?),
+            Some(owed) => Some(refund(owed)?.into()),
             None => None,
         },
     })

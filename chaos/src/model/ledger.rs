@@ -98,6 +98,9 @@ pub struct Policy {
 /// In force until a policy is set.
 pub(super) const FIRST_POLICY: Policy = Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
 
+/// Orders that are passed over together by who looks for low ids.
+const BLOCK_ORDERS: usize = if cfg!(test) { 2 } else { 4_096 };
+
 #[derive(Debug, Default)]
 pub struct Ledger {
     pub series: Map<SeriesCode, Series>,
@@ -115,6 +118,8 @@ pub struct Ledger {
     pub now_ms: i64,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
+    /// Of each block of `orders`, the least id.
+    least_ids: Vec<OrderId>,
 }
 
 impl Ledger {
@@ -127,6 +132,13 @@ impl Ledger {
             payments: Table::with_capacity_and_hasher(payments, room()),
             ..Self::default()
         }
+    }
+
+    /// So many rows of `orders`, from the first, have all whose id is `id` or less. (Ids are nearly in the order of time.)
+    #[must_use]
+    pub fn rows_up_to(&self, id: OrderId) -> usize {
+        let blocks = self.least_ids.iter().rposition(|least| *least <= id).map_or(0, |last| last + 1);
+        (blocks * BLOCK_ORDERS).min(self.orders.len())
     }
 
     /// With each entry, also with one that has no command of the ledger: of a join token, or of a new member's id.
@@ -223,6 +235,10 @@ impl Ledger {
             settled: None,
             issued: None,
         };
+        match self.least_ids.get_mut(self.orders.len() / BLOCK_ORDERS) {
+            Some(least) => *least = id.min(*least),
+            None => self.least_ids.push(id),
+        }
         self.orders.insert(id, order);
         self.waiting.insert((expires_at_ms, id));
         self.totals.orders_awaiting_payment += 1;

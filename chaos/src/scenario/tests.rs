@@ -257,17 +257,6 @@ fn a_series_code_that_the_protocol_does_not_know_is_refused() {
 }
 
 #[test]
-fn installs_cannot_be_required_where_a_nodes_own_snapshots_look_like_them() {
-    let with = |kept: &str, installs: &str| {
-        let config = format!("nodes = 3\n\n[cluster.config.raft]\nentries_kept_after_snapshot = {kept}\n");
-        smoke_with("nodes = 3\n", &config).replace("kill-all = 1\n", &format!("kill-all = 1\nsnapshot_installs = {installs}\n"))
-    };
-    let error = error_of(&with("0", "1"));
-    assert!(error.contains("required.snapshot_installs"), "{error}");
-    assert!(Scenario::parse(&with("0", "0")).is_ok() && Scenario::parse(&with("150", "1")).is_ok());
-}
-
-#[test]
 fn a_guard_has_its_bounds_and_no_key_that_is_unknown() {
     let with = |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
     let money = |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");

@@ -145,7 +145,7 @@ pub struct Series {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Clients {
-    /// A call that is not answered by then is given up as unknown.
+    /// A call that is not answered so long after it left is given up as unknown.
     pub attempt_deadline: Span,
     /// Unary calls that tell the server their deadline. The others leave it open, so that late answers are seen too.
     pub deadline_on_wire: Share,

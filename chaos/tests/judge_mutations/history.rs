@@ -26,6 +26,17 @@ fn a_missing_scan_is_never_read_as_clean() {
 }
 
 #[test]
+fn a_scan_that_cannot_be_read_to_its_end_is_the_tools_failure_and_not_the_systems() {
+    for nodes in [&[2][..], &[1, 2, 3]] {
+        doubts("V20", |run| {
+            for (_, scan) in run.scans.iter_mut().filter(|(node, _)| nodes.contains(node)) {
+                scan[1_000].item = None;
+            }
+        });
+    }
+}
+
+#[test]
 fn a_hole_in_the_log_is_never_read_as_clean() {
     doubts("V11", |run| {
         run.log.remove(300);

@@ -398,6 +398,16 @@ fn v7_books_that_lack_a_charge_they_have_notices_of_are_never_read_as_clean() {
 }
 
 #[test]
+fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
+    doubts("V7", |run| {
+        let payment = charged(run, 500).payment.clone();
+        let is_lost = |step: &ProviderStep| matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. });
+        run.records
+            .retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment && is_lost(&event.step)));
+    });
+}
+
+#[test]
 fn v18_an_order_that_a_jump_of_the_leaders_clock_let_expire() {
     flags(&["V18"], |run| {
         // Right behind an entry of new orders: in the place of the first payment, and they all still wait.

@@ -46,7 +46,7 @@ impl Maker {
             outcome: payment.outcome,
             recorded: payment.recorded,
             recorded_at_ms: payment.recorded_at_ms,
-            refund: self.ledger.refunds.get(name).map(|refund| refund_seen(name, refund)),
+            refund: self.ledger.refunds.get(name).map(|refund| refund_seen(name, refund).into()),
         }
     }
 

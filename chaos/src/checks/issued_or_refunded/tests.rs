@@ -29,7 +29,7 @@ fn noticed(payment_id: &str, outcome: PaymentOutcome) -> (Request, Outcome) {
 
 fn shown_payment(outcome: PaymentOutcome, refund: Option<RefundSeen>) -> (Request, Outcome) {
     let request = Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-    (request, read(ReadAnswer::Payment(Box::new(PaymentSeen { refund, ..payment(outcome) }))))
+    (request, read(ReadAnswer::Payment(Box::new(PaymentSeen { refund: refund.map(Box::new), ..payment(outcome) }))))
 }
 
 fn shown_order(state: OrderState, stamped: u32) -> (Request, Outcome) {

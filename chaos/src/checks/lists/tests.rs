@@ -2,9 +2,10 @@
 
 use super::*;
 use crate::checks::made::{
-    ORDER, OTHER_ORDER, ledger, name, order, owed_order, paid_back, payment, second_payment, voided_order,
+    ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, owed_order, paid_back, payment, second_payment, voided_order,
 };
-use crate::history::{OrderState, PaymentOutcome, RefundSeen};
+use crate::history::{OrderId, OrderState, PaymentOutcome, RefundSeen, Request};
+use crate::model::LoggedCommand;
 
 fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
     Page::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more).fault(|id| format!("#{id}"))
@@ -30,6 +31,19 @@ fn a_page_has_the_next_records_and_says_if_there_are_more() {
 
 fn listed(list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
     orders_fault(&ledger(), &OrderList { page_size: 10, ..list.clone() }, shown, has_more)
+}
+
+#[test]
+fn a_page_that_says_more_follows_must_have_an_order_that_was_placed_long_after_its_id_was_made() {
+    let mut ledger = ledger();
+    let early = OrderId::default();
+    for (log_index, order) in (10..).zip([[0xfd; 16], [0xfe; 16], [0xff; 16], early]) {
+        let place = Request::PlaceOrder { order, account: "late".into(), series: SERIES, quantity: 1 };
+        ledger.apply(at(log_index), 100, &LoggedCommand::Client(place));
+    }
+    let list = OrderList { page_size: 1, ..OrderList::default() };
+    let told = orders_fault(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
+    assert!(told.ends_with(&format!("where order {} is next", order_text(early))), "{told}");
 }
 
 #[test]
@@ -73,7 +87,7 @@ fn a_list_shows_each_order_as_it_is() {
 
 #[test]
 fn a_list_of_payments_has_those_that_were_asked_for() {
-    let of_second = PaymentSeen { refund: Some(owed_order()), ..second_payment() };
+    let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let shown = [("one", payment(PaymentOutcome::Applied)), ("three", paid_back()), ("two", of_second)];
     let all = PaymentList { page_size: 10, ..PaymentList::default() };
     let of = |states: &[PaymentState]| PaymentList { states: states.to_vec(), ..all.clone() };
@@ -109,14 +123,14 @@ fn a_list_of_payments_has_those_that_were_asked_for() {
 
 #[test]
 fn a_list_shows_each_payment_with_what_is_owed_back_for_it() {
-    let of_second = PaymentSeen { refund: Some(owed_order()), ..second_payment() };
+    let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let list = PaymentList { page_size: 10, ..PaymentList::default() };
     let told = |one: PaymentSeen, two: PaymentSeen| payments_fault(&ledger(), &list, &[one, paid_back(), two], false);
     let one = || payment(PaymentOutcome::Applied);
     assert_eq!(told(one(), of_second.clone()), None);
     assert!(told(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone()).unwrap().contains("recorded_at_ms"));
     assert!(told(one(), second_payment()).unwrap().contains("refund"), "a refund is left out");
-    assert!(told(PaymentSeen { refund: Some(owed_order()), ..one() }, of_second).unwrap().contains("refund"));
-    let other = PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..owed_order() }), ..second_payment() };
+    assert!(told(PaymentSeen { refund: Some(owed_order().into()), ..one() }, of_second).unwrap().contains("refund"));
+    let other = PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..owed_order() }.into()), ..second_payment() };
     assert!(told(one(), other).unwrap().contains("due_at_ms"));
 }

@@ -37,7 +37,7 @@ fn a_payment_is_shown_as_it_is_or_as_absent() {
     let of = |id| Request::GetPayment { payment: name(id), consistency: CONSISTENCY };
     let shown = |seen: PaymentSeen| ReadAnswer::Payment(Box::new(seen));
     let there = || payment(PaymentOutcome::Applied);
-    let owed = || PaymentSeen { refund: Some(owed_order()), ..second_payment() };
+    let owed = || PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     assert!(!is_wrong(&of("one"), shown(there())) && !is_wrong(&of("two"), shown(owed())));
     assert!(!is_wrong(&of("three"), shown(paid_back())));
     assert!(is_wrong(&of("one"), shown(PaymentSeen { amount_idr: 1, ..there() })));
@@ -141,7 +141,7 @@ fn a_page_of_what_is_due_has_the_oldest_and_says_if_there_are_more() {
 #[test]
 fn all_pages_of_a_list_are_of_one_index() {
     let orders = ReadAnswer::Orders { orders: vec![order(OrderState::Issued), voided_order()], next_page_token: "".into() };
-    let of_two = PaymentSeen { refund: Some(owed_order()), ..second_payment() };
+    let of_two = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let payments = vec![payment(PaymentOutcome::Applied), paid_back(), of_two];
     let payments = ReadAnswer::Payments { payments, next_page_token: "".into() };
     for (as_of, expected) in [(None, false), (Some(9), false), (Some(8), true)] {
