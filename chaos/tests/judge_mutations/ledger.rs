@@ -21,6 +21,33 @@ fn v1_an_acknowledged_order_that_no_replica_holds() {
 }
 
 #[test]
+fn among_a_million_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
+    let shape = Shape { orders: 340_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 10_000 };
+    let mut run = clean_of(SEED, shape);
+    let [mut deleted, mut one, mut other] = [100_000, 200_000, 250_000].map(|nth| answer(&mut run, nth, is_issue).clone());
+    let first = serials(&mut deleted).first_number;
+    let is_deleted =
+        |order: &stampede_chaos::proto::v1::Order| order.serials.as_ref().is_some_and(|its| its.first_number == first);
+    in_scans(&mut run, |items| {
+        items.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if is_deleted(order)));
+        items.push(items[50_000].clone());
+    });
+    *serials(answer_of(&mut run, one.op)) = serials(&mut other).clone();
+    *serials(answer_of(&mut run, other.op)) = serials(&mut one).clone();
+    let altered = answer(&mut run, 300_000, is_issue);
+    serials(altered).codes.fold ^= 1;
+    let altered = altered.op;
+
+    let verdict = judged(&run);
+    assert!(verdict.calls.total > 1_000_000, "{}", verdict.calls.total);
+    let shown = |id| verdict.invariants.iter().filter(move |finding| finding.id == id).flat_map(|finding| &finding.shown);
+    for (id, guilty) in [("V1", deleted.op), ("V11", one.op), ("V11", other.op), ("V3", altered)] {
+        assert!(shown(id).any(|shown| shown.ops.contains(&guilty.0)), "{id}, {}: {}", guilty.0, summary(&verdict));
+    }
+    assert!(shown("V5").any(|shown| shown.text.contains("twice")), "{}", summary(&verdict));
+}
+
+#[test]
 fn v1_and_v13_an_acknowledged_order_that_one_replica_lost() {
     flags(&["V1", "V13"], |run| {
         run.scans.get_mut(&3).unwrap().retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));

@@ -22,7 +22,7 @@ use stampede_chaos::history::*;
 use stampede_chaos::proto::admin::scan_ledger_response::Item;
 use stampede_chaos::recheck::recheck;
 use stampede_chaos::verdict::{Exit, Ruling, Verdict};
-use support::{KEY, Run, SERIES, Shape, clean, clean_with, write_clean};
+use support::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 
 const SEED: u64 = 7;
 const ORDERS: u32 = 3_000;

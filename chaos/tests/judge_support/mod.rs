@@ -122,8 +122,12 @@ pub fn clean(seed: u64, orders: u32, per_round: usize) -> Run {
 
 /// `capacity`: stamps of the one series.
 pub fn clean_with(seed: u64, orders: u32, per_round: usize, capacity: u64) -> Run {
+    clean_of(seed, Shape { orders, per_round, capacity, plain_percent: 0, audit_rounds: 15 })
+}
+
+pub fn clean_of(seed: u64, shape: Shape) -> Run {
     let mut maker = Maker::new(seed, None);
-    maker.make(Shape { orders, per_round, capacity, plain_percent: 0, audit_rounds: 15 });
+    maker.make(shape);
     maker.finish(seed)
 }
 
