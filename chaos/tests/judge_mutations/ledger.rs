@@ -24,7 +24,7 @@ fn v1_an_acknowledged_order_that_no_replica_holds() {
 fn among_a_million_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
     let shape = Shape { orders: 340_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 10_000 };
     let mut run = clean_of(SEED, shape);
-    let [mut deleted, mut one, mut other] = [100_000, 200_000, 250_000].map(|nth| answer(&mut run, nth, is_issue).clone());
+    let [mut deleted, mut one, mut other] = [40_000, 80_000, 120_000].map(|nth| answer(&mut run, nth, is_issue).clone());
     let first = serials(&mut deleted).first_number;
     let is_deleted =
         |order: &stampede_chaos::proto::v1::Order| order.serials.as_ref().is_some_and(|its| its.first_number == first);
@@ -34,7 +34,7 @@ fn among_a_million_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
     });
     *serials(answer_of(&mut run, one.op)) = serials(&mut other).clone();
     *serials(answer_of(&mut run, other.op)) = serials(&mut one).clone();
-    let altered = answer(&mut run, 300_000, is_issue);
+    let altered = answer(&mut run, 160_000, is_issue);
     serials(altered).codes.fold ^= 1;
     let altered = altered.op;
 
