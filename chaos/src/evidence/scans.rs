@@ -241,3 +241,13 @@ impl Scanned {
 fn unreadable(what: &str, name: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{what} {name} cannot be what the protocol promises"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gap_names_the_node_and_the_cause() {
+        assert_eq!(gap(2, &io::Error::other("it is torn")), "scan of node 2: it is torn");
+    }
+}

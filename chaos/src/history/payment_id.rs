@@ -93,4 +93,9 @@ mod tests {
         assert!(ids.is_sorted_by(|one, next| one < next));
         assert_eq!(ids.map(|id| id.to_string()), texts);
     }
+
+    #[test]
+    fn an_id_is_shown_in_a_difference_as_its_text_is() {
+        assert_eq!(format!("{:?}", PaymentId::from("p-1")), r#""p-1""#);
+    }
 }

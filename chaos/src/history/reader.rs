@@ -254,4 +254,11 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn a_tear_is_told_with_the_records_and_the_bytes_before_it() {
+        let (whole, longer) = (a_history_of(2).len(), a_history_of(3));
+        let tear = HistoryReader::new(&longer[..=whole]).unwrap().find_map(Result::err).unwrap();
+        assert_eq!(tear.to_string(), format!("the history is torn after record 2, at byte {whole}"));
+    }
 }

@@ -435,6 +435,22 @@ fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
 }
 
 #[test]
+fn v7_a_notice_whose_answer_is_noted_for_another_payment_is_in_the_books_too() {
+    doubts("V7", |run| {
+        let payment = charged(run, 500).payment.clone();
+        run.records.retain_mut(|record| match record {
+            Record::Provider(event) if event.payment == payment => {
+                if matches!(event.step, ProviderStep::NoticeAnswered { .. }) {
+                    event.payment.payment_id = "another".into();
+                }
+                event.step != ProviderStep::ChargeAccepted
+            }
+            _ => true,
+        });
+    });
+}
+
+#[test]
 fn v18_an_order_that_a_jump_of_the_leaders_clock_let_expire() {
     flags(&["V18"], |run| {
         // Right behind an entry of new orders: in the place of the first payment, and they all still wait.

@@ -103,3 +103,9 @@ fn orders_expire_oldest_first_and_a_late_payment_issues_while_stock_is_left() {
     assert_eq!(outcomes(&replies), expected);
     assert_eq!(ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number), Some(100));
 }
+
+#[test]
+fn the_rows_up_to_an_id_end_with_the_last_block_that_has_one_so_low() {
+    let (ledger, _) = replayed(&[2, 4, 6, 3, 8].map(|order| (0, place(order, 1))));
+    assert_eq!([1, 2, 3, 7, 8].map(|id| ledger.rows_up_to([id; 16])), [0, 2, 4, 4, 5]);
+}
