@@ -414,10 +414,18 @@ fn v7_a_payment_that_nobody_was_charged_for() {
     });
 }
 
+/// A payment of which the books have nothing but its charge and its notices.
+fn never_paid_back(run: &Run) -> PaymentName {
+    let books =
+        || run.records.iter().filter_map(|record| if let Record::Provider(event) = record { Some(event) } else { None });
+    let is_paid_back = |name| books().any(|event| event.payment == name && matches!(event.step, ProviderStep::PaidOut { .. }));
+    books().map(|event| &event.payment).find(|name| !is_paid_back((*name).clone())).unwrap().clone()
+}
+
 #[test]
 fn v7_books_that_lack_a_charge_they_have_notices_of_are_never_read_as_clean() {
     doubts("V7", |run| {
-        let payment = charged(run, 500).payment.clone();
+        let payment = never_paid_back(run);
         run.records.retain(|record| {
             !matches!(record, Record::Provider(event) if event.payment == payment && event.step == ProviderStep::ChargeAccepted)
         });
@@ -427,7 +435,7 @@ fn v7_books_that_lack_a_charge_they_have_notices_of_are_never_read_as_clean() {
 #[test]
 fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
     doubts("V7", |run| {
-        let payment = charged(run, 500).payment.clone();
+        let payment = never_paid_back(run);
         let is_lost = |step: &ProviderStep| matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. });
         run.records
             .retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment && is_lost(&event.step)));
@@ -437,7 +445,7 @@ fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
 #[test]
 fn v7_a_notice_whose_answer_is_noted_for_another_payment_is_in_the_books_too() {
     doubts("V7", |run| {
-        let payment = charged(run, 500).payment.clone();
+        let payment = never_paid_back(run);
         run.records.retain_mut(|record| match record {
             Record::Provider(event) if event.payment == payment => {
                 if matches!(event.step, ProviderStep::NoticeAnswered { .. }) {
