@@ -22,6 +22,8 @@ impl Crowd {
     pub fn admit(&self, task: impl Future<Output = ()> + Send + 'static) -> bool {
         let Some(place) = self.enter() else { return false };
         let mut sent_away = self.sent_away.subscribe();
+        // Unboxed, it would be twice in what is spawned, and that is copied several times on its way.
+        let task = Box::pin(task);
         tokio::spawn(async move {
             tokio::select! {
                 () = task => {}

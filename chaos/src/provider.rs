@@ -187,7 +187,7 @@ impl Delivery {
             };
             let charge = Arc::clone(&self.charge);
             let note: Beside = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
-            if let Answer::Sent(op, outcome) = open.while_sent(self.market.client.send(call, is_ours.then_some(note))).await? {
+            if let Answer::Sent(op, outcome) = open.send(call, is_ours.then_some(note)).await? {
                 let accepted = matches!(outcome, Outcome::Written(_));
                 if is_ours {
                     let answered = ProviderStep::NoticeAnswered { nth, op, accepted };

@@ -246,22 +246,22 @@ impl Client {
                 // tonic's channel gives up at the very deadline that it tells the node: the node's own words come in time only
                 // because it answers a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
-                let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline);
+                let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline).boxed();
                 self.send_alone(node, call, answer, self.attempt_deadline, beside).await
             }
             Way::Webhook(gateway) => {
-                let answer = node.webhook.clone().post(gateway, call.purpose, call.request.clone());
+                let answer = node.webhook.clone().post(gateway, call.purpose, call.request.clone()).boxed();
                 self.send_alone(node, call, answer, limits::NOTICE_DEADLINE, beside).await
             }
         }
     }
 
-    /// `answer` sends when it is first polled.
+    /// `answer` sends when it is first polled. It is boxed, for it is large, and each caller up to the buyer would have room for it.
     async fn send_alone(
         &self,
         node: &NodeClient,
         call: Call,
-        answer: impl Future<Output = Outcome> + Send + 'static,
+        answer: BoxFuture<'static, Outcome>,
         deadline: Duration,
         beside: Option<Beside>,
     ) -> Result<Answer, HistoryClosed> {
@@ -269,7 +269,7 @@ impl Client {
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
         let outcome = match tokio::time::timeout(deadline, Arc::clone(node.places.of(&call)).acquire_owned()).await {
-            Ok(place) => self.wait_for(op, Box::pin(answer.inspect(move |_| drop(place))), deadline).await,
+            Ok(place) => self.wait_for(op, answer.inspect(move |_| drop(place)).boxed(), deadline).await,
             Err(_) => Outcome::NotDone { reason: NEVER_LEFT.into() },
         };
         sent.settle(outcome.clone())?;

@@ -251,6 +251,15 @@ mod tests {
     use super::*;
     use crate::scenario::Scenario;
 
+    /// Thousands are made and copied each second, on the cores of the nodes.
+    #[tokio::test]
+    async fn a_buyer_takes_a_few_kilobytes() {
+        let (market, _) = a_market(&[UNUSED_PORT], |_| {});
+        let (scenario, _) = Scenario::load("smoke").unwrap();
+        let bytes = size_of_val(&buy(&market, plan::buyer(&scenario, 1, 1, 0), 0));
+        assert!(bytes <= 12 << 10, "{bytes} bytes");
+    }
+
     #[tokio::test]
     async fn who_believes_that_nothing_was_done_leaves_for_good() {
         let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});

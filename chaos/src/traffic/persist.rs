@@ -1,12 +1,11 @@
 //! The same request again, at another node, until its outcome is known.
 
-use std::future::Future;
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Market;
-use crate::client::{Answer, Call, Way};
+use crate::client::{Answer, Beside, Call, Way};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 
 /// A request, and how to send it.
@@ -54,7 +53,7 @@ impl Market {
                 request: wish.request.clone(),
                 way: wish.way,
             };
-            match open.while_sent(self.client.send(call, None)).await? {
+            match open.send(call, None).await? {
                 Answer::Sent(_, outcome) if is_last(&outcome) => {
                     // That nothing was done says nothing of an earlier send without an answer.
                     if !matches!(outcome, Outcome::NotDone { .. }) {
@@ -91,12 +90,9 @@ impl<'a> Open<'a> {
     }
 
     /// Sends once, and notes if nobody knows what came of it.
-    pub(crate) async fn while_sent(
-        &mut self,
-        sending: impl Future<Output = Result<Answer, HistoryClosed>>,
-    ) -> Result<Answer, HistoryClosed> {
+    pub(crate) async fn send(&mut self, call: Call, beside: Option<Beside>) -> Result<Answer, HistoryClosed> {
         self.in_flight = true;
-        let answer = sending.await;
+        let answer = self.market.client.send(call, beside).await;
         self.in_flight = false;
         if matches!(answer, Ok(Answer::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
