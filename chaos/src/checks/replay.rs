@@ -5,22 +5,21 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::watched::Watch;
 use super::{Finding, reads, records};
 use crate::evidence::reads::ReadAt;
-use crate::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorted, Sorter, ahead};
+use crate::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
 use crate::hash::Map;
-use crate::history::{LedgerTotals, OrderId, Place, Request};
+use crate::history::{DelimitedReader, LedgerTotals, OrderId, Place, Request};
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
+use crate::proto::admin::WatchLedgerResponse;
 use crate::serial_code::SerialCodes;
 
-/// Entries that are read ahead at once: each may hold a thousand commands.
-const ENTRIES_AT_ONCE: usize = 8;
-/// Entries are handed out when they have so many commands together.
+/// Entries go from thread to thread when they have so many commands, or events, together.
 const HANDED_COMMANDS: usize = 512;
-/// Hand-overs that wait: the model goes on while a run is written, and the writing while the model answers a list.
+/// Hand-overs that wait: work for the other thread while the model answers a list.
 const HANDED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
@@ -66,7 +65,7 @@ impl Handed {
 
     fn flush(&mut self) {
         self.commands = 0;
-        // Whoever takes them has failed otherwise, and says so at its end.
+        // Whoever takes no more has panicked, which is told when it is joined.
         let _ = self.to.send(std::mem::take(&mut self.entries));
     }
 }
@@ -83,20 +82,28 @@ impl Replay {
         scratch: &Scratch,
         events: &Path,
     ) -> io::Result<(Self, Finding)> {
-        let commands = Sorter::create(scratch, parts.lots)?;
+        let mut commands = Sorter::create(scratch, parts.lots)?;
         let Parts { links, pieces, scans, reads, .. } = parts;
         let links: &Links = links;
-        let (to, taken) = sync_channel(HANDED_MAX);
+        let (to, taken) = sync_channel::<Vec<Executed>>(HANDED_MAX);
         let handed = Handed { to, entries: Vec::new(), commands: 0 };
-        let (replay, sorted) = std::thread::scope(|scope| {
-            let hand_out = scope.spawn(move || hand_out(taken, links, commands, Watch::open(events)));
-            let entries = evidence.log.read_entries().map(|entries| ahead(scope, ENTRIES_AT_ONCE, entries));
+        let (replay, (sorted, watched)) = std::thread::scope(|scope| {
+            let hand_out = scope.spawn(move || {
+                let told = DelimitedReader::open(events).map(|told| ahead(scope, HANDED_COMMANDS, told, events_in).flatten());
+                let mut watch = Watch::new(told);
+                for executed in taken.into_iter().flatten() {
+                    watch.entry(&executed);
+                    hand_out(executed, links, &mut commands);
+                }
+                (commands.finish(), watch.finish(&evidence.log))
+            });
+            let entries =
+                evidence.log.read_entries().map(|entries| ahead(scope, HANDED_COMMANDS, entries, commands_in).flatten());
             let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
             (replay, hand_out.join().expect("it does not panic"))
         });
-        let (sorted, watch) = sorted?;
-        pieces.push(sorted);
-        Ok((replay?, watch.finish(&evidence.log)))
+        pieces.push(sorted?);
+        Ok((replay?, watched))
     }
 
     fn execute(
@@ -131,6 +138,7 @@ impl Replay {
             }
         }
         handed.flush();
+        drop(handed);
         let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
         while let Some(read) = reads.next_of_all()? {
@@ -140,8 +148,6 @@ impl Replay {
                 replay.check_read(&ledger, &read, codes);
             }
         }
-        // Millions of records take a second to free, which nobody need wait for.
-        std::thread::spawn(move || drop(ledger));
         Ok(replay)
     }
 
@@ -157,6 +163,14 @@ impl Replay {
             self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
         }
     }
+}
+
+fn commands_in(entry: &io::Result<(u64, Entry)>) -> usize {
+    entry.as_ref().map_or(0, |(_, entry)| entry.commands.len())
+}
+
+fn events_in(told: &io::Result<WatchLedgerResponse>) -> usize {
+    told.iter().flat_map(|told| &told.entry).map(|entry| entry.events.len()).sum()
 }
 
 fn execute(ledger: &mut Ledger, log_index: u64, at_ms: i64, commands: Vec<LoggedCommand>) -> Vec<(LoggedCommand, Reply)> {
@@ -182,26 +196,17 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-fn hand_out(
-    taken: Receiver<Vec<Executed>>,
-    links: &Links,
-    mut lots: Sorter<Piece>,
-    mut watch: Watch,
-) -> io::Result<(Sorted<Piece>, Watch)> {
-    for executed in taken.into_iter().flatten() {
-        watch.entry(&executed);
-        links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
-        for (order, expiry) in executed.expired {
-            lots.put(links.of_order(order), &Piece::Expired(order, expiry))?;
-        }
-        for (offset, (command, reply)) in (0..).zip(executed.commands) {
-            let LoggedCommand::Client(request) = command else { continue };
-            let place = Place { log_index: executed.log_index, offset };
-            let lot = links.of_request(&request).unwrap_or(0);
-            lots.put(lot, &Piece::Command(Command { place, request, reply }))?;
-        }
+fn hand_out(executed: Executed, links: &Links, lots: &mut Sorter<Piece>) {
+    links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
+    for (order, expiry) in executed.expired {
+        lots.put(links.of_order(order), &Piece::Expired(order, expiry));
     }
-    Ok((lots.finish()?, watch))
+    for (offset, (command, reply)) in (0..).zip(executed.commands) {
+        let LoggedCommand::Client(request) = command else { continue };
+        let place = Place { log_index: executed.log_index, offset };
+        let lot = links.of_request(&request).unwrap_or(0);
+        lots.put(lot, &Piece::Command(Command { place, request, reply }));
+    }
 }
 
 #[cfg(test)]
@@ -215,6 +220,15 @@ mod tests {
         assert_eq!(ledger.now_ms, 1_000);
         execute(&mut ledger, 8, 0, Vec::new());
         assert_eq!(ledger.now_ms, 1_000);
+    }
+
+    #[test]
+    fn what_is_read_ahead_is_as_large_as_it_has_commands_or_events() {
+        let commands = vec![LoggedCommand::ExpireOrders { limit: 1 }; 3];
+        assert_eq!(commands_in(&Ok((1, Entry { term: 1, proposed_at_ms: 0, commands }))), 3);
+        let mut told = WatchLedgerResponse::default();
+        told.entry.get_or_insert_default().events.resize_with(2, Default::default);
+        assert_eq!(events_in(&Ok(told)), 2);
     }
 
     #[test]

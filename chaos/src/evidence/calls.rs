@@ -1,13 +1,12 @@
 //! Reads a history once: joins calls with their answers, and sorts them, with the provider's books, into the lots, and reads by the
 //! log index that they are good for as well.
 
-use std::io;
 use std::path::Path;
 
 use smallvec::SmallVec;
 
 use super::Evidence;
-use super::ahead::handed_over;
+use super::ahead::ahead;
 use super::call::{Answered, Op};
 use super::links::Links;
 use super::lots::{Listed, Page, Piece};
@@ -56,37 +55,33 @@ impl<'a> Calls<'a> {
         Self { evidence, links, lots, reads, open, notices, nth_of, lot_of, batched }
     }
 
-    /// # Errors
-    /// What is sorted cannot be written. (What is wrong with the history is a gap of the evidence.)
-    pub(super) fn read(mut self, path: &Path) -> io::Result<()> {
+    /// What is wrong with the history is a gap of the evidence.
+    pub(super) fn read(mut self, path: &Path) {
         let reader = match HistoryReader::open(path) {
             Ok(reader) => reader,
-            Err(cause) => {
-                self.evidence.gaps.push(cause.to_string());
-                return Ok(());
-            }
+            Err(cause) => return self.evidence.gaps.push(cause.to_string()),
         };
         std::thread::scope(|scope| {
-            for records in handed_over(scope, RECORDS_AT_ONCE, reader) {
+            for records in ahead(scope, RECORDS_AT_ONCE, reader, |_| 1) {
                 self.links.announce(records.iter().flatten().filter_map(charged));
                 for record in records {
                     match record {
-                        Ok(record) => self.take(record)?,
+                        Ok(record) => self.take(record),
                         Err(cause) => self.evidence.gaps.push(cause.to_string()),
                     }
                 }
             }
-            self.finish()
-        })
+        });
+        self.finish();
     }
 
-    fn take(&mut self, record: Record) -> io::Result<()> {
+    fn take(&mut self, record: Record) {
         self.evidence.last_ns = self.evidence.last_ns.max(at_ns(&record));
         match record {
             Record::Invoke(invoke) => self.open(invoke),
-            Record::Return(answer) => return self.take_answer(answer, false),
-            Record::LateReturn(answer) => return self.take_answer(answer, true),
-            Record::Provider(event) => return self.take_booking(event),
+            Record::Return(answer) => self.take_answer(answer, false),
+            Record::LateReturn(answer) => self.take_answer(answer, true),
+            Record::Provider(event) => self.take_booking(event),
             Record::Fault(event) => self.evidence.faults.push(event),
             Record::Process(event) => self.evidence.processes.push(event),
             Record::Status(sample) => self.evidence.statuses.push(*sample),
@@ -95,28 +90,29 @@ impl<'a> Calls<'a> {
             Record::MachineSync(sync) => self.evidence.machine_syncs.push(sync),
             Record::Footprint { at_ns, node, taken } => self.evidence.footprints.entry(node).or_default().push((at_ns, taken)),
         }
-        Ok(())
     }
 
     /// That a notice was sent, the note of its answer says as well: only one of the two goes to the lots.
-    fn take_booking(&mut self, event: ProviderEvent) -> io::Result<()> {
+    fn take_booking(&mut self, event: ProviderEvent) {
         let for_the_lots = match event.step {
             ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
             ProviderStep::NoticeAnswered { op, .. } => {
                 if let Some(other) =
                     self.notices.remove(&op.0).filter(|sent| (&sent.payment, sent.order) != (&event.payment, event.order))
                 {
-                    self.book(other)?;
+                    self.book(other);
                 }
                 Some(event)
             }
             ProviderStep::ChargeAccepted | ProviderStep::PaidOut { .. } => Some(event),
         };
-        for_the_lots.map_or(Ok(()), |event| self.book(event))
+        if let Some(event) = for_the_lots {
+            self.book(event);
+        }
     }
 
-    fn book(&mut self, event: ProviderEvent) -> io::Result<()> {
-        self.lots.put(self.links.of_event(&event), &Piece::Provider(event))
+    fn book(&mut self, event: ProviderEvent) {
+        self.lots.put(self.links.of_event(&event), &Piece::Provider(event));
     }
 
     fn open(&mut self, invoke: Invoke) {
@@ -153,13 +149,13 @@ impl<'a> Calls<'a> {
         Some(at)
     }
 
-    fn take_answer(&mut self, answer: Return, is_late: bool) -> io::Result<()> {
+    fn take_answer(&mut self, answer: Return, is_late: bool) {
         let OpId(id) = answer.op;
         let nth = usize::try_from(id).ok().and_then(|at| self.nth_of.get(at)).copied().filter(|nth| *nth != NOBODY);
         let Some(nth) = nth else {
             self.evidence.lacks_calls = true;
             self.evidence.gaps.push(format!("op {id} was answered but never called: the history lacks a record"));
-            return Ok(());
+            return;
         };
         let answer = Answered { at_ns: answer.at_ns, outcome: answer.outcome, is_late };
         self.evidence.show(&answer);
@@ -175,12 +171,11 @@ impl<'a> Calls<'a> {
         // Behind an unknown a late answer may follow.
         if op.known().is_some() && op.answers.iter().any(|answer| !answer.is_late) {
             let op = self.open.remove(&nth).expect("found above");
-            self.close(op)?;
+            self.close(op);
         }
-        Ok(())
     }
 
-    fn close(&mut self, op: Op) -> io::Result<()> {
+    fn close(&mut self, op: Op) {
         let lot = self.links.of_call(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
         self.lot_of[op.nth as usize] = u16::try_from(lot).expect("lots are bounded");
         if op.invoke.purpose == Purpose::FreshWrite
@@ -192,8 +187,8 @@ impl<'a> Calls<'a> {
         for answer in &op.answers {
             match &answer.outcome {
                 Outcome::Read(read) => {
-                    self.reads.put(&op, read)?;
-                    self.take_page_apart(op.id(), read)?;
+                    self.reads.put(&op, read);
+                    self.take_page_apart(op.id(), read);
                 }
                 Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(serials), .. }, .. })
                     if op.invoke.batch != 0 =>
@@ -203,7 +198,7 @@ impl<'a> Calls<'a> {
                 _ => {}
             }
         }
-        self.lots.put(lot, &Piece::Call(op))
+        self.lots.put(lot, &Piece::Call(op));
     }
 
     /// Of a code that was asked about, with the order that holds it.
@@ -218,32 +213,31 @@ impl<'a> Calls<'a> {
     }
 
     /// What a list shows of many orders goes to the lot of each.
-    fn take_page_apart(&mut self, op: u64, read: &Read) -> io::Result<()> {
+    fn take_page_apart(&mut self, op: u64, read: &Read) {
         let piece = |shown| Piece::Listed(Listed { op, index: read.read_index, shown });
         match &read.answer {
             ReadAnswer::Orders { orders, .. } => {
                 for order in orders {
-                    self.lots.put(self.links.of_order(order.order), &piece(Page::Order(order.clone())))?;
+                    self.lots.put(self.links.of_order(order.order), &piece(Page::Order(order.clone())));
                 }
             }
             ReadAnswer::Payments { payments, .. } => {
                 for payment in payments {
                     let lot = self.links.of_payment(&payment.payment, Some(payment.order));
-                    self.lots.put(lot, &piece(Page::Payment(payment.clone())))?;
+                    self.lots.put(lot, &piece(Page::Payment(payment.clone())));
                 }
             }
             ReadAnswer::RefundsDue { refunds, .. } => {
                 for refund in refunds {
                     let lot = self.links.of_payment(&refund.payment, Some(refund.order));
-                    self.lots.put(lot, &piece(Page::Refund(refund.clone())))?;
+                    self.lots.put(lot, &piece(Page::Refund(refund.clone())));
                 }
             }
             _ => {}
         }
-        Ok(())
     }
 
-    fn finish(mut self) -> io::Result<()> {
+    fn finish(mut self) {
         self.evidence.history_is_cut = self.evidence.phase_start(Phase::End).is_none();
         if self.evidence.history_is_cut {
             self.evidence.gaps.push("the history has no end mark: the run did not finish".into());
@@ -255,15 +249,14 @@ impl<'a> Calls<'a> {
             if !self.evidence.history_is_cut && op.answers.iter().all(|answer| answer.is_late) {
                 self.evidence.gaps.push(format!("op {} has no return: the history lacks a record", op.id()));
             }
-            self.close(op)?;
+            self.close(op);
         }
         for sent in std::mem::take(&mut self.notices).into_values() {
-            self.book(sent)?;
+            self.book(sent);
         }
         self.evidence.calls = self.lot_of.len();
         self.evidence.statuses.sort_by_key(|sample| sample.at_ns);
         self.evidence.beyond_the_codes = beyond_the_codes(self.batched);
-        Ok(())
     }
 }
 

@@ -218,10 +218,10 @@ mod tests {
         let (mut pieces, mut scanned) = (Sorter::create(scratch, count).unwrap(), Sorter::create(scratch, count).unwrap());
         for lot in (0..COUNT).rev() {
             let place = Place::default();
-            pieces.put(lot.into(), &Piece::Expired([lot; 16], Expiry { place, window_ms: 0 })).unwrap();
+            pieces.put(lot.into(), &Piece::Expired([lot; 16], Expiry { place, window_ms: 0 }));
             for node in [1_u16, 2] {
                 let seen = StampingSeen { series: *b"EM1", number: node.into(), place, stamped_at_ms: 0 };
-                scanned.put(lot.into(), &(node, Scanned::Stamping([lot; 16], [0; 32], seen))).unwrap();
+                scanned.put(lot.into(), &(node, Scanned::Stamping([lot; 16], [0; 32], seen)));
             }
         }
         Lots { count, pieces: vec![pieces.finish().unwrap()], scanned: scanned.finish().unwrap() }

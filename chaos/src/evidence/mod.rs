@@ -95,7 +95,7 @@ impl Parts {
 }
 
 impl Evidence {
-    /// Two files at once: what calls say of payments beside the log, then, sorted by that, the calls beside the heads of the scans.
+    /// What calls say of payments and the heads of the scans beside the log; then the calls, sorted by the first.
     ///
     /// # Errors
     /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.
@@ -104,16 +104,13 @@ impl Evidence {
         evidence.gaps.extend(evidence.facts.problems.clone());
         let lots = lots::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
-        let (links, log) =
-            beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
-        evidence.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
-        let nodes = evidence.facts.nodes.clone();
-        let mut reads = Shelves::create(scratch, evidence.log.last_index())?;
-        let (read, (heads, gaps)) = beside(
-            || Calls::new(&mut evidence, &links, &mut calls, &mut reads).read(&folder.history()),
-            || scans::heads(folder, &nodes),
+        let ((links, (heads, gaps)), log) = beside(
+            || (Links::read(&folder.history(), lots), scans::heads(folder, &evidence.facts.nodes)),
+            || Log::read(&folder.log(), scratch.path().join("log")),
         );
-        read?;
+        evidence.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
+        let mut reads = Shelves::create(scratch, evidence.log.last_index())?;
+        Calls::new(&mut evidence, &links, &mut calls, &mut reads).read(&folder.history());
         evidence.gaps.extend(evidence.log.hole.clone());
         evidence.gaps.extend(gaps);
         evidence.scans = heads;

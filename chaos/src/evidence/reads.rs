@@ -43,14 +43,14 @@ impl Shelves {
         Ok(Self { sorter: Sorter::create(scratch, shelves)?, width })
     }
 
-    pub(super) fn put(&mut self, op: &Op, read: &Read) -> io::Result<()> {
-        let Some(index) = read.read_index else { return Ok(()) };
-        self.put_at(&ReadAt { index, op: op.id(), request: op.invoke.request.clone(), read: read.clone() })
+    pub(super) fn put(&mut self, op: &Op, read: &Read) {
+        let Some(index) = read.read_index else { return };
+        self.put_at(&ReadAt { index, op: op.id(), request: op.invoke.request.clone(), read: read.clone() });
     }
 
-    fn put_at(&mut self, read: &ReadAt) -> io::Result<()> {
+    fn put_at(&mut self, read: &ReadAt) {
         let shelf = usize::try_from((read.index / self.width).min(SHELVES - 1)).expect("few");
-        self.sorter.put(shelf, read)
+        self.sorter.put(shelf, read);
     }
 
     /// # Errors
@@ -116,7 +116,7 @@ mod tests {
         let step = LAST_INDEX / READS;
         for index in (0..=READS).rev().map(|nth| nth * step) {
             let read = Read { read_index: Some(index), ledger_time_ms: 0, answer: ReadAnswer::Absent };
-            shelves.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read }).unwrap();
+            shelves.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read });
         }
         let mut reads = shelves.finish().unwrap();
         let (mut expected, mut held_max) = (0, 0);

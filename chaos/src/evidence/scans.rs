@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 
 use super::Evidence;
-use super::ahead::handed_over;
+use super::ahead::ahead;
 use super::links::{AT_ONCE, Links};
 use super::spill::{Sorted, Sorter};
 use crate::hash::Map;
@@ -143,7 +143,7 @@ impl ScanSorter {
             read_records(&self.folder.scan(node), |records| {
                 look(&records);
                 links.announce(records.iter().filter_map(Scanned::payment));
-                records.into_iter().try_for_each(|record| self.lots.put(record.lot(links), &(node, record)))
+                records.into_iter().for_each(|record| self.lots.put(record.lot(links), &(node, record)));
             })
         });
         read.as_ref().ok()
@@ -168,12 +168,12 @@ impl ScanSorter {
 }
 
 /// They are decoded on a thread of their own.
-fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>) -> io::Result<()>) -> io::Result<Common> {
+fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>)) -> io::Result<Common> {
     let mut common = Common::default();
     let messages = DelimitedReader::open(scan)?.skip(1);
     let records = messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
     std::thread::scope(|scope| {
-        handed_over(scope, AT_ONCE, records).try_for_each(|some| take(some.into_iter().collect::<io::Result<_>>()?))
+        ahead(scope, AT_ONCE, records, |_| 1).try_for_each(|some| some.into_iter().collect::<io::Result<_>>().map(&mut take))
     })?;
     Ok(common)
 }

@@ -12,11 +12,15 @@ use std::marker::PhantomData;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::thread::JoinHandle;
 
 use crate::history::coded::Coded;
 
-/// Values go to the file when they are so many bytes; a sorter holds twice as many.
+/// Values go to the file when they are so many bytes; a sorter holds three such buffers, or four.
 const RUN_BYTES: usize = if cfg!(test) { 1 << 10 } else { 16 << 20 };
+/// With the value that fills it: a buffer that grew for that one would be twice as large.
+const RUN_ROOM: usize = RUN_BYTES + (1 << 20);
 
 /// A folder for such files, gone when dropped.
 #[derive(Debug)]
@@ -71,60 +75,90 @@ impl Run {
     }
 }
 
-/// Writes values of one kind.
-pub struct Sorter<T> {
-    sorted: Sorted<T>,
-    buckets: usize,
-    file_bytes: u64,
-    unwritten: Vec<u8>,
-    /// Of each value in `unwritten`, its bucket and its bytes.
+/// Values as they were put.
+struct Unsorted {
+    bytes: Vec<u8>,
+    /// Of each, its bucket and how many bytes it has.
     values: Vec<(u32, u32)>,
-    run: Vec<u8>,
 }
 
-impl<T: Coded> Sorter<T> {
+impl Unsorted {
+    fn new() -> Self {
+        Self { bytes: Vec::with_capacity(RUN_ROOM), values: Vec::new() }
+    }
+
+    /// Moves them to `run`, by a counting sort, and returns the bounds of the buckets there.
+    fn sort_into(&mut self, run: &mut Vec<u8>, buckets: usize) -> Vec<u32> {
+        let mut bounds = vec![0; buckets + 1];
+        self.values.iter().for_each(|(bucket, bytes)| bounds[*bucket as usize + 1] += bytes);
+        (0..buckets).for_each(|bucket| bounds[bucket + 1] += bounds[bucket]);
+        let (mut ends, mut rest) = (bounds.clone(), self.bytes.as_slice());
+        run.resize(rest.len(), 0);
+        for (bucket, bytes) in self.values.drain(..) {
+            let (end, value) = (&mut ends[bucket as usize], rest.split_off(..bytes as usize).expect("it was put"));
+            run[*end as usize..][..value.len()].copy_from_slice(value);
+            *end += bytes;
+        }
+        self.bytes.clear();
+        bounds
+    }
+}
+
+/// Takes values of one kind; a thread of its own sorts and writes them.
+pub struct Sorter<T> {
+    unsorted: Unsorted,
+    full: SyncSender<Unsorted>,
+    /// The buffer before this one comes back.
+    emptied: Receiver<Unsorted>,
+    writer: JoinHandle<io::Result<Sorted<T>>>,
+}
+
+impl<T: Coded + 'static> Sorter<T> {
     /// # Errors
     /// The file cannot be made.
     pub fn create(scratch: &Scratch, buckets: usize) -> io::Result<Self> {
-        let sorted = Sorted { file: tempfile::tempfile_in(scratch.path())?, runs: Vec::new(), of: PhantomData };
-        Ok(Self { sorted, buckets, file_bytes: 0, unwritten: Vec::new(), values: Vec::new(), run: Vec::new() })
+        Ok(Self::into_file(tempfile::tempfile_in(scratch.path())?, buckets))
     }
 
-    /// # Errors
-    /// The file cannot be written.
-    pub fn put(&mut self, bucket: usize, value: &T) -> io::Result<()> {
-        let before = self.unwritten.len();
-        value.put(&mut self.unwritten);
+    fn into_file(file: File, buckets: usize) -> Self {
+        let ((full, to_write), (give_back, emptied)) = (sync_channel::<Unsorted>(0), sync_channel(1));
+        let writer = std::thread::spawn(move || {
+            let (mut runs, mut run, mut at_byte) = (Vec::new(), Vec::with_capacity(RUN_ROOM), 0);
+            for mut unsorted in to_write {
+                runs.push(Run { at_byte, bounds: unsorted.sort_into(&mut run, buckets) });
+                let _wanted_or_not = give_back.try_send(unsorted);
+                file.write_all_at(&run, at_byte)?;
+                at_byte += run.len() as u64;
+            }
+            Ok(Sorted { file, runs, of: PhantomData })
+        });
+        Self { unsorted: Unsorted::new(), full, emptied, writer }
+    }
+
+    /// If it cannot be written, [`Self::finish`] says so.
+    pub fn put(&mut self, bucket: usize, value: &T) {
+        let Unsorted { bytes, values } = &mut self.unsorted;
+        let before = bytes.len();
+        value.put(bytes);
         let short = |number| u32::try_from(number).expect("buckets and values are bounded");
-        self.values.push((short(bucket), short(self.unwritten.len() - before)));
-        if self.unwritten.len() < RUN_BYTES { Ok(()) } else { self.write_run() }
+        values.push((short(bucket), short(bytes.len() - before)));
+        if bytes.len() >= RUN_BYTES {
+            self.hand_over();
+        }
     }
 
-    /// By a counting sort. If it fails, nothing is forgotten: a file is never finished without values that were put.
-    fn write_run(&mut self) -> io::Result<()> {
-        let mut bounds = vec![0; self.buckets + 1];
-        self.values.iter().for_each(|(bucket, bytes)| bounds[*bucket as usize + 1] += bytes);
-        (0..self.buckets).for_each(|bucket| bounds[bucket + 1] += bounds[bucket]);
-        let (mut ends, mut rest) = (bounds.clone(), self.unwritten.as_slice());
-        self.run.resize(rest.len(), 0);
-        for (bucket, bytes) in self.values.iter().copied() {
-            let (end, value) = (&mut ends[bucket as usize], rest.split_off(..bytes as usize).expect("it was put"));
-            self.run[*end as usize..][..value.len()].copy_from_slice(value);
-            *end += bytes;
-        }
-        self.sorted.file.write_all_at(&self.run, self.file_bytes)?;
-        self.unwritten.clear();
-        self.values.clear();
-        self.sorted.runs.push(Run { at_byte: self.file_bytes, bounds });
-        self.file_bytes += self.run.len() as u64;
-        Ok(())
+    fn hand_over(&mut self) {
+        let full = std::mem::replace(&mut self.unsorted, self.emptied.try_recv().unwrap_or_else(|_| Unsorted::new()));
+        // A writer that takes no more has failed.
+        let _ = self.full.send(full);
     }
 
     /// # Errors
-    /// The file cannot be written.
+    /// Not all that was put could be written.
     pub fn finish(mut self) -> io::Result<Sorted<T>> {
-        self.write_run()?;
-        Ok(self.sorted)
+        self.hand_over();
+        drop(self.full);
+        self.writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 }
 
@@ -205,7 +239,7 @@ mod tests {
         let scratch = Scratch::create(run.path().join("judging")).unwrap();
         let mut sorter = Sorter::create(&scratch, 3).unwrap();
         let bucket_of = |value: u64| if value.is_multiple_of(3) { 0 } else { 2 };
-        (0..VALUES).for_each(|value| sorter.put(bucket_of(value), &value).unwrap());
+        (0..VALUES).for_each(|value| sorter.put(bucket_of(value), &value));
         let sorted = sorter.finish().unwrap();
         assert!(sorted.runs.len() > 1);
         for buckets in [0..3, 0..1, 1..3, 2..3] {
@@ -220,15 +254,12 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_could_not_be_written_is_not_lost() {
-        let run = tempfile::tempdir().unwrap();
-        let mut sorter = Sorter::create(&Scratch::create(run.path().join("judging")).unwrap(), 1).unwrap();
-        let writable = std::mem::replace(&mut sorter.sorted.file, File::open("/dev/null").unwrap());
-        let failed_at = (0..RUN_BYTES as u64).find(|value| sorter.put(0, value).is_err()).expect("a run is full");
-        sorter.sorted.file = writable;
-        let mut values = Vec::new();
-        sorter.finish().unwrap().load(&(0..1)).unwrap().read(0, |value| values.push(value)).unwrap();
-        assert!(values.into_iter().eq(0..=failed_at));
+    fn a_run_that_could_not_be_written_fails_the_whole_sort() {
+        for values in [1, 10 * RUN_BYTES as u64] {
+            let mut sorter = Sorter::into_file(File::open("/dev/null").unwrap(), 1);
+            (0..values).for_each(|value| sorter.put(0, &value));
+            assert!(sorter.finish().is_err(), "{values} values");
+        }
     }
 
     #[test]

@@ -134,25 +134,29 @@ impl<const N: usize> Coded for [u8; N] {
 
 impl Coded for Text {
     fn put(&self, out: &mut Vec<u8>) {
-        put_text(self, out);
+        put_bytes(self.as_bytes(), out);
     }
 
     #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        get_text(input).map(Into::into)
+        as_text(get_bytes(input)?).map(Into::into)
     }
 }
 
 #[inline]
-pub(super) fn put_text(text: &str, out: &mut Vec<u8>) {
-    (text.len() as u64).put(out);
-    out.extend_from_slice(text.as_bytes());
+pub(super) fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+    (bytes.len() as u64).put(out);
+    out.extend_from_slice(bytes);
 }
 
 #[inline]
-pub(super) fn get_text<'a>(input: &mut &'a [u8]) -> Decoded<&'a str> {
+pub(super) fn get_bytes<'a>(input: &mut &'a [u8]) -> Decoded<&'a [u8]> {
     let length = usize::try_from(u64::get(input)?).map_err(|_| Malformed("a text"))?;
-    let bytes = input.split_off(..length).ok_or(Malformed("a text"))?;
+    input.split_off(..length).ok_or(Malformed("a text"))
+}
+
+#[inline]
+pub(super) fn as_text(bytes: &[u8]) -> Decoded<&str> {
     std::str::from_utf8(bytes).map_err(|_| Malformed("a text in UTF-8"))
 }
 

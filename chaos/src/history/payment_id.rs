@@ -4,9 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Deref;
 
-use arrayvec::ArrayString;
-
-use super::coded::{Coded, Decoded, get_text, put_text};
+use super::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 
 /// Bytes of an order's id with the number of a charge, as Midtrans calls payments.
 const IN_PLACE_MAX: usize = 40;
@@ -18,14 +16,33 @@ pub struct PaymentId(Kept);
 /// Each text has one form: they are equal if their texts are.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Kept {
-    InPlace(ArrayString<IN_PLACE_MAX>),
+    /// UTF-8, and zeros behind its length.
+    InPlace([u8; IN_PLACE_MAX], u8),
     Longer(Box<str>),
+}
+
+impl PaymentId {
+    #[inline]
+    fn in_place(utf8: &[u8]) -> Option<Self> {
+        let length = u8::try_from(utf8.len()).ok()?;
+        let mut bytes = [0; IN_PLACE_MAX];
+        bytes.get_mut(..utf8.len())?.copy_from_slice(utf8);
+        Some(Self(Kept::InPlace(bytes, length)))
+    }
+
+    #[inline]
+    fn utf8(&self) -> &[u8] {
+        match &self.0 {
+            Kept::InPlace(bytes, length) => &bytes[..usize::from(*length)],
+            Kept::Longer(text) => text.as_bytes(),
+        }
+    }
 }
 
 impl From<&str> for PaymentId {
     #[inline]
     fn from(text: &str) -> Self {
-        Self(ArrayString::from(text).map_or_else(|_| Kept::Longer(text.into()), Kept::InPlace))
+        Self::in_place(text.as_bytes()).unwrap_or_else(|| Self(Kept::Longer(text.into())))
     }
 }
 
@@ -38,18 +55,14 @@ impl From<String> for PaymentId {
 impl Deref for PaymentId {
     type Target = str;
 
-    #[inline]
     fn deref(&self) -> &str {
-        match &self.0 {
-            Kept::InPlace(text) => text,
-            Kept::Longer(text) => text,
-        }
+        as_text(self.utf8()).expect("it was made of a text")
     }
 }
 
 impl Ord for PaymentId {
     fn cmp(&self, other: &Self) -> Ordering {
-        str::cmp(self, other)
+        self.utf8().cmp(other.utf8())
     }
 }
 
@@ -73,12 +86,17 @@ impl fmt::Debug for PaymentId {
 
 impl Coded for PaymentId {
     fn put(&self, out: &mut Vec<u8>) {
-        put_text(self, out);
+        put_bytes(self.utf8(), out);
     }
 
     #[inline]
     fn get(input: &mut &[u8]) -> Decoded<Self> {
-        get_text(input).map(Into::into)
+        let bytes = get_bytes(input)?;
+        // That it is ASCII is seen sooner than that it is UTF-8.
+        match Self::in_place(bytes) {
+            Some(id) if bytes.is_ascii() => Ok(id),
+            _ => as_text(bytes).map(Into::into),
+        }
     }
 }
 
@@ -92,6 +110,20 @@ mod tests {
         let ids = texts.clone().map(PaymentId::from);
         assert!(ids.is_sorted_by(|one, next| one < next));
         assert_eq!(ids.map(|id| id.to_string()), texts);
+    }
+
+    #[test]
+    fn an_id_is_read_as_it_was_put_and_only_if_it_is_text() {
+        let read = |utf8: &[u8]| {
+            let mut bytes = Vec::new();
+            put_bytes(utf8, &mut bytes);
+            PaymentId::get(&mut bytes.as_slice())
+        };
+        for text in ["", "p", "p\0", "pé", &"p".repeat(IN_PLACE_MAX + 1), &"p".repeat(257)] {
+            let id = read(text.as_bytes()).unwrap();
+            assert_eq!((&*id, &id), (text, &text.into()));
+        }
+        assert!(read(b"p\xff").is_err());
     }
 
     #[test]
