@@ -99,7 +99,7 @@ simulated-bugs: setup ## Show that simulation finds every planted bug that it ca
 
 .PHONY: planted
 planted: setup
-	$(CARGO) build --locked --bin stampede $(FEATURES),planted-bugs
+	$(CARGO) build --locked --workspace --bin stampede $(FEATURES),planted-bugs
 	cp $(BIN)/stampede $(PLANTED)
 	$(CARGO) build --locked --workspace --bins $(FEATURES)
 
