@@ -170,8 +170,7 @@ impl Delivery {
         let nodes: Vec<u16> = self.market.client.node_ids().collect();
         let session = self.market.provider.session();
         let recorder = self.market.client.recorder();
-        let settings = self.market.clients;
-        let mut pause = Pause::new(settings.retry_pause.get(), settings.retry_pause_max.get(), session);
+        let mut pause = Pause::new(&self.market.clients, nodes.len(), session);
         let mut open = Open::new(&self.market, notice.clone());
         let mut purpose = purpose;
         for attempt in self.charge.first_node + repetition.. {
@@ -187,7 +186,9 @@ impl Delivery {
             };
             let charge = Arc::clone(&self.charge);
             let note: Beside = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
-            if let Answer::Sent(op, outcome) = open.send(call, is_ours.then_some(note)).await? {
+            let answer = open.send(call, is_ours.then_some(note)).await?;
+            let before_the_next = pause.after(&answer);
+            if let Answer::Sent(op, outcome) = answer {
                 let accepted = matches!(outcome, Outcome::Written(_));
                 if is_ours {
                     let answered = ProviderStep::NoticeAnswered { nth, op, accepted };
@@ -199,7 +200,7 @@ impl Delivery {
                 }
                 purpose = retry_of(purpose);
             }
-            tokio::time::sleep(pause.next()).await;
+            tokio::time::sleep(before_the_next).await;
         }
         unreachable!("attempts are not bounded: a provider repeats its notice until it is heard")
     }

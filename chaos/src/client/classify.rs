@@ -54,7 +54,7 @@ pub(super) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
 
 fn outcome_without_info(status: &Status) -> Outcome {
     if was_never_sent(status) {
-        return Outcome::NotDone { reason: "CONNECTION_REFUSED".into() };
+        return Outcome::NotDone { reason: super::NOBODY_LISTENS.into() };
     }
     Outcome::Unknown { why: format!("{:?}: {}", status.code(), status.message()).into() }
 }

@@ -42,6 +42,8 @@ pub use webhook::{Gateway, GatewaySecrets};
 
 /// Why a call was not done that found no place on its connection within its deadline.
 const NEVER_LEFT: &str = "CONNECTION_FULL";
+/// Why a call was not done at whose address nobody listened.
+const NOBODY_LISTENS: &str = "CONNECTION_REFUSED";
 
 /// One node's addresses, `host:port` each.
 #[derive(Debug, Clone)]
@@ -88,6 +90,17 @@ pub enum Answer {
     Sent(OpId, Outcome),
     /// It never left: that stream to the node is down or full. Nothing is in the history.
     NotSent,
+}
+
+impl Answer {
+    /// No node has had it.
+    #[must_use]
+    pub fn found_nobody(&self) -> bool {
+        match self {
+            Self::Sent(_, outcome) => matches!(outcome, Outcome::NotDone { reason } if **reason == *NOBODY_LISTENS),
+            Self::NotSent => true,
+        }
+    }
 }
 
 pub struct Client {

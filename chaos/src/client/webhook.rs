@@ -78,7 +78,7 @@ impl Webhook {
         let unknown = |why: &dyn Display| Outcome::Unknown { why: format!("{} webhook: {why}", gateway.name()).into() };
         let answer = match self.http.request(self.request(gateway, purpose, &request)).await {
             Ok(answer) => answer,
-            Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: "CONNECTION_REFUSED".into() },
+            Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: super::NOBODY_LISTENS.into() },
             Err(error) => return unknown(&error),
         };
         let status = answer.status();

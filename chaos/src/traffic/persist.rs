@@ -7,6 +7,10 @@ use std::time::Duration;
 use super::Market;
 use crate::client::{Answer, Beside, Call, Way};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
+use crate::scenario::Clients;
+
+/// From here on, a pause in vain would be a good part of the time that V14 gives a cluster to be quick again.
+const LONG_PAUSE: Duration = Duration::from_millis(500);
 
 /// A request, and how to send it.
 #[derive(Debug, Clone)]
@@ -40,7 +44,7 @@ impl Market {
 
     async fn until(&self, wish: Wish, is_last: impl Fn(&Outcome) -> bool) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
-        let mut pause = Pause::new(self.clients.retry_pause.get(), self.clients.retry_pause_max.get(), wish.session);
+        let mut pause = Pause::new(&self.clients, nodes.len(), wish.session);
         let mut open = Open::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
         for attempt in 0..self.clients.attempts_max as usize {
@@ -53,7 +57,9 @@ impl Market {
                 request: wish.request.clone(),
                 way: wish.way,
             };
-            match open.send(call, None).await? {
+            let answer = open.send(call, None).await?;
+            let before_the_next = pause.after(&answer);
+            match answer {
                 Answer::Sent(_, outcome) if is_last(&outcome) => {
                     // That nothing was done says nothing of an earlier send without an answer.
                     if !matches!(outcome, Outcome::NotDone { .. }) {
@@ -64,7 +70,7 @@ impl Market {
                 Answer::Sent(..) => purpose = retry_of(purpose),
                 Answer::NotSent => {}
             }
-            tokio::time::sleep(pause.next()).await;
+            tokio::time::sleep(before_the_next).await;
         }
         Ok(None)
     }
@@ -128,15 +134,27 @@ pub(crate) struct Pause {
     max: Duration,
     /// Percent of the pause.
     jitter: u32,
+    /// Nodes that the cluster can do without.
+    minority: usize,
+    /// Nodes that were passed over since the last pause.
+    passed: usize,
 }
 
 impl Pause {
-    pub(crate) fn new(first: Duration, max: Duration, session: u32) -> Self {
+    pub(crate) fn new(clients: &Clients, nodes: usize, session: u32) -> Self {
         // Fibonacci hashing spreads neighbouring sessions over 75 to 125 percent.
-        Self { next: first, max, jitter: 75 + session.wrapping_mul(2_654_435_769) % 51 }
+        let jitter = 75 + session.wrapping_mul(2_654_435_769) % 51;
+        let (next, max) = (clients.retry_pause.get(), clients.retry_pause_max.get());
+        Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, passed: 0 }
     }
 
-    pub(crate) fn next(&mut self) -> Duration {
+    /// Until the next node is called. One that is down says nothing of the others: no long pause is made for a minority of such.
+    pub(crate) fn after(&mut self, answer: &Answer) -> Duration {
+        if answer.found_nobody() && self.next >= LONG_PAUSE && self.passed < self.minority {
+            self.passed += 1;
+            return Duration::ZERO;
+        }
+        self.passed = 0;
         let pause = self.next * self.jitter / 100;
         self.next = (self.next * 2).min(self.max);
         pause
@@ -147,12 +165,32 @@ impl Pause {
 mod tests {
     use super::super::tests::{Recorded, UNUSED_PORT, a_market};
     use super::*;
+    use crate::history::OpId;
+    use crate::scenario::Span;
+
+    /// Milliseconds, of a session that takes three quarters of each.
+    fn pauses(nodes: usize, answer: &Answer) -> [u128; 8] {
+        let (retry_pause, retry_pause_max) = (Span::from_millis(200), Span::from_millis(2_000));
+        let mut pause = Pause::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
+        std::array::from_fn(|_| pause.after(answer).as_millis())
+    }
+
+    fn not_done(reason: &str) -> Answer {
+        Answer::Sent(OpId(1), Outcome::NotDone { reason: reason.into() })
+    }
 
     #[test]
     fn pauses_double_up_to_their_maximum() {
-        let mut pause = Pause::new(Duration::from_millis(20), Duration::from_millis(100), 0);
-        let pauses: Vec<u128> = (0..5).map(|_| pause.next().as_millis()).collect();
-        assert_eq!(pauses, [15, 30, 60, 75, 75]);
+        assert_eq!(pauses(3, &not_done("OVERLOADED")), [150, 300, 600, 1_200, 1_500, 1_500, 1_500, 1_500]);
+    }
+
+    /// `power-cut`, seeds 21 and 31: buyers met the last node to come back, and slept while two served.
+    #[test]
+    fn no_long_pause_is_made_for_a_minority_that_is_down() {
+        for down in [not_done("CONNECTION_REFUSED"), Answer::NotSent] {
+            assert_eq!(pauses(3, &down), [150, 300, 0, 600, 0, 1_200, 0, 1_500]);
+            assert_eq!(pauses(5, &down), [150, 300, 0, 0, 600, 0, 0, 1_200]);
+        }
     }
 
     #[tokio::test]
@@ -178,7 +216,7 @@ mod tests {
     async fn what_an_earlier_send_did_is_left_to_be_asked_about_though_a_later_one_did_nothing() {
         // Accepts connections and never answers.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let attempt = crate::scenario::Span::from_millis(5);
+        let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
         let (market, _history) = a_market(&ports, |clients| clients.attempt_deadline = attempt);
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
