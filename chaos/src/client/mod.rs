@@ -93,7 +93,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// No node has had it.
+    /// The connection was refused, or the stream to the node is down. (One that is full looks the same.)
     #[must_use]
     pub fn found_nobody(&self) -> bool {
         match self {

@@ -95,7 +95,7 @@ impl Parts {
 }
 
 impl Evidence {
-    /// What calls say of payments and the heads of the scans beside the log; then the calls, sorted by the first.
+    /// First the [`Links`] and the heads of the scans, while another thread reads the log; then the calls, into their lots.
     ///
     /// # Errors
     /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.

@@ -108,7 +108,7 @@ impl Unsorted {
 pub struct Sorter<T> {
     unsorted: Unsorted,
     full: SyncSender<Unsorted>,
-    /// The buffer before this one comes back.
+    /// Buffers that the writer is done with, to be filled again.
     emptied: Receiver<Unsorted>,
     writer: JoinHandle<io::Result<Sorted<T>>>,
 }
