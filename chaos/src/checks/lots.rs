@@ -114,7 +114,8 @@ impl OfLots {
         let (reach, log_is_short) = (Reach::of(&evidence.shown), witness::log_is_short(evidence));
         let next = AtomicUsize::new(0);
         let judged: Mutex<Vec<(usize, Self)>> = Mutex::default();
-        let moments = Mutex::new(vec![None; evidence.calls]);
+        // As they come, which takes memory little by little: that of the model is still being given back.
+        let moments = Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
         let judge_some = || {
             loop {
                 let stack = next.fetch_add(1, Ordering::Relaxed);
@@ -127,10 +128,7 @@ impl OfLots {
                     of_ops.extend(lot.ops.iter().map(|op| (op.nth, Moment::of(op))));
                 })?;
                 judged.lock().expect(NOBODY_PANICS).push((stack, of_stack));
-                let mut moments = moments.lock().expect(NOBODY_PANICS);
-                for (nth, moment) in of_ops {
-                    assert!(moments[nth as usize].replace(moment).is_none(), "no call is in two lots");
-                }
+                moments.lock().expect(NOBODY_PANICS).extend(of_ops);
             }
         };
         let workers = std::thread::available_parallelism().map_or(1, usize::from).min(STACKS_AT_ONCE);
@@ -145,9 +143,35 @@ impl OfLots {
         judged.sort_unstable_by_key(|(stack, _)| *stack);
         let mut all = Self::default();
         judged.into_iter().for_each(|(_, of_stack)| all.merge(of_stack));
-        // These are hundreds of megabytes, and are collected in place.
-        const { assert!(size_of::<Option<Moment>>() == size_of::<Moment>()) };
-        let moments = moments.into_inner().expect(NOBODY_PANICS).into_iter();
-        Ok((all, moments.map(|moment| moment.expect("every call is in a lot")).collect()))
+        let (nths, moments) = moments.into_inner().expect(NOBODY_PANICS);
+        assert_eq!(moments.len(), evidence.calls, "every call is in a lot");
+        Ok((all, in_their_order(nths, moments)))
+    }
+}
+
+/// Puts each value where its number says, in place. `nths` has each number from 0 once.
+///
+/// Each swap brings one value home. They are made in passes, not along the cycles: so none waits for the memory of the one before.
+fn in_their_order<T>(mut nths: Vec<u32>, mut values: Vec<T>) -> Vec<T> {
+    while !nths.is_sorted() {
+        for at in 0..nths.len() {
+            let home = nths[at] as usize;
+            if home != at {
+                assert_ne!(nths[home], nths[at], "no call is in two lots");
+                nths.swap(at, home);
+                values.swap(at, home);
+            }
+        }
+    }
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_value_comes_to_stand_where_its_number_says() {
+        assert_eq!(in_their_order(vec![2, 0, 1, 3, 5, 4], "cabdfe".into()), b"abcdef");
     }
 }

@@ -12,12 +12,11 @@ use super::{Finding, reads, records};
 use crate::evidence::reads::ReadAt;
 use crate::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
 use crate::hash::Map;
-use crate::history::{DelimitedReader, LedgerTotals, OrderId, Place, Request};
+use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
-use crate::proto::admin::WatchLedgerResponse;
 use crate::serial_code::SerialCodes;
 
-/// Entries go from thread to thread when they have so many commands, or events, together.
+/// Entries go from thread to thread when they have so many commands together.
 const HANDED_COMMANDS: usize = 512;
 /// Hand-overs that wait: work for the other thread while the model answers a list.
 const HANDED_MAX: usize = 128;
@@ -89,8 +88,7 @@ impl Replay {
         let handed = Handed { to, entries: Vec::new(), commands: 0 };
         let (replay, (sorted, watched)) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || {
-                let told = DelimitedReader::open(events).map(|told| ahead(scope, HANDED_COMMANDS, told, events_in).flatten());
-                let mut watch = Watch::new(told);
+                let mut watch = Watch::open(events);
                 for executed in taken.into_iter().flatten() {
                     watch.entry(&executed);
                     hand_out(executed, links, &mut commands);
@@ -148,6 +146,8 @@ impl Replay {
                 replay.check_read(&ledger, &read, codes);
             }
         }
+        // Millions of records take a second to free, which nobody need wait for.
+        std::thread::spawn(move || drop(ledger));
         Ok(replay)
     }
 
@@ -167,10 +167,6 @@ impl Replay {
 
 fn commands_in(entry: &io::Result<(u64, Entry)>) -> usize {
     entry.as_ref().map_or(0, |(_, entry)| entry.commands.len())
-}
-
-fn events_in(told: &io::Result<WatchLedgerResponse>) -> usize {
-    told.iter().flat_map(|told| &told.entry).map(|entry| entry.events.len()).sum()
 }
 
 fn execute(ledger: &mut Ledger, log_index: u64, at_ms: i64, commands: Vec<LoggedCommand>) -> Vec<(LoggedCommand, Reply)> {
@@ -223,12 +219,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_ahead_is_as_large_as_it_has_commands_or_events() {
+    fn what_is_read_ahead_is_as_large_as_it_has_commands() {
         let commands = vec![LoggedCommand::ExpireOrders { limit: 1 }; 3];
         assert_eq!(commands_in(&Ok((1, Entry { term: 1, proposed_at_ms: 0, commands }))), 3);
-        let mut told = WatchLedgerResponse::default();
-        told.entry.get_or_insert_default().events.resize_with(2, Default::default);
-        assert_eq!(events_in(&Ok(told)), 2);
     }
 
     #[test]

@@ -1,27 +1,28 @@
 //! V21: whoever watches the ledger is told what the log makes of its commands: each event once, in order, whatever nodes died
 //! meanwhile.
 
-use std::io;
+use std::path::Path;
 
 use super::Finding;
 use super::replay::Executed;
+use crate::history::DelimitedReader;
 use crate::model::{Answer, Log, LoggedCommand, event_of, expired};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
 
 /// Follows what was told, beside the log.
-pub(super) struct Watch<Told> {
-    told: Option<Told>,
+pub(super) struct Watch {
+    told: Option<DelimitedReader<WatchLedgerResponse>>,
     next: Option<LedgerEntry>,
     finding: Finding,
     /// The file is missing or torn: nobody knows what was told.
     unreadable: Option<String>,
 }
 
-impl<Told: Iterator<Item = io::Result<WatchLedgerResponse>>> Watch<Told> {
-    pub(super) fn new(told: io::Result<Told>) -> Self {
+impl Watch {
+    pub(super) fn open(path: &Path) -> Self {
         let finding = Finding::new("V21", "who watches is told every event of the log, once and in order");
         let mut watch = Self { told: None, next: None, finding, unreadable: None };
-        match told {
+        match DelimitedReader::open(path) {
             Ok(told) => watch.told = Some(told),
             Err(cause) => watch.unreadable = Some(format!("events.bin: {cause}")),
         }
