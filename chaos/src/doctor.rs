@@ -1,6 +1,5 @@
 //! `stampede-chaos doctor`: which back ends of faults work on this machine, found by using each, and which scenarios can run.
 
-use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -11,6 +10,7 @@ use crate::disk;
 use crate::history::folder::DRILLS;
 use crate::network;
 use crate::resources::probe;
+use crate::say;
 use crate::scenario::{self, BUILT_IN, Scenario};
 use crate::verdict::Exit;
 
@@ -128,28 +128,23 @@ pub fn missing(scenario: &Scenario, node: &Path) -> Option<String> {
 /// A built-in scenario is not valid.
 pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
     let mut missing = Vec::new();
-    tell("back ends");
+    say!("back ends");
     for back_end in BackEnd::ALL {
         let probed = back_end.probe(node);
         let told = probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
-        tell(&format!("  {:<11} {:<88} {told}", back_end.name(), back_end.meaning()));
+        say!("  {:<11} {:<88} {told}", back_end.name(), back_end.meaning());
         missing.extend(probed.is_err().then_some(back_end));
     }
-    tell("scenarios");
+    say!("scenarios");
     for (name, text) in BUILT_IN {
         let scenario = Scenario::parse(text)?;
         let used: Vec<_> = BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).collect();
         let can_run = used.iter().all(|back_end| !missing.contains(back_end));
         let names: Vec<_> = used.iter().map(|back_end| back_end.name()).collect();
         let verdict = if can_run { "can run" } else { "CANNOT RUN HERE" };
-        tell(&format!("  {name:<26} {:<26} {verdict}", names.join(" ")));
+        say!("  {name:<26} {:<26} {verdict}", names.join(" "));
     }
     Ok(if missing.is_empty() { Exit::Held } else { Exit::Inconclusive })
-}
-
-/// A reader that has seen enough (`doctor | head`) is no reason to leave half a probe behind.
-fn tell(line: &str) {
-    let _nobody_reads = writeln!(io::stdout(), "{line}");
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use anyhow::Context;
 
 use crate::history::folder::DRILLS;
 use crate::limits;
+use crate::say;
 use crate::undo::{self, Confirmed, Healed};
 use crate::verdict::Exit;
 
@@ -22,14 +23,14 @@ pub fn heal_and_print(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Ex
         let healed = match healed(&run, confirmed) {
             Ok(Some(healed)) => healed,
             Ok(None) => {
-                println!("at work  {name}");
+                say!("at work  {name}");
                 at_work += 1;
                 continue;
             }
             Err(error) => Healed { left: vec![format!("{error:#}")], ..Healed::default() },
         };
-        healed.undone.iter().for_each(|undone| println!("healed   {name}: {undone}"));
-        healed.left.iter().for_each(|left| println!("LEFT     {name}: {left}"));
+        healed.undone.iter().for_each(|undone| say!("healed   {name}: {undone}"));
+        healed.left.iter().for_each(|left| say!("LEFT     {name}: {left}"));
         is_clean &= healed.left.is_empty();
     }
     let (exit, said) = match (is_clean, at_work) {
@@ -37,7 +38,7 @@ pub fn heal_and_print(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Ex
         (true, 0) => (Exit::Held, "nothing is left behind"),
         (true, _) => (Exit::Inconclusive, "what is at work was left alone, and nobody knows yet what it will leave behind"),
     };
-    println!("{said}");
+    say!("{said}");
     Ok(exit)
 }
 

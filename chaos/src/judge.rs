@@ -9,6 +9,7 @@ use crate::checks::{Evidence, Violation, damage};
 use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
 use crate::recheck;
 use crate::run::{Aftermath, Ended};
+use crate::say;
 use crate::verdict::{Exit, Pause, Verdict};
 
 /// What a run came to.
@@ -117,54 +118,54 @@ impl Judgement {
             print_verdict(verdict);
         }
         for reason in &self.reasons {
-            println!("note    {reason}");
+            say!("note    {reason}");
         }
         if let Some(folder) = &self.folder {
-            println!("folder  {}", folder.display());
+            say!("folder  {}", folder.display());
         }
     }
 }
 
 fn print_verdict(verdict: &Verdict) {
     let faults: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    println!();
+    say!("");
     for finding in &verdict.invariants {
         let state = match (finding.violations, finding.inconclusive.is_empty()) {
             (0, true) => "held".to_owned(),
             (0, false) => "unsure".to_owned(),
             (count, _) => format!("BROKEN {count} times"),
         };
-        println!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
+        say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
         print_violations(&finding.shown);
     }
-    println!();
+    say!("");
     for failure in &verdict.failures_2024 {
         let (state, shown_by) = (failure.state(), failure.shown_by.join(" "));
-        println!("2024    {:<18} {:>9} checked  {state}  (by {shown_by})", failure.name, failure.checked);
+        say!("2024    {:<18} {:>9} checked  {state}  (by {shown_by})", failure.name, failure.checked);
         print_violations(&failure.shown);
     }
-    println!();
-    println!("verdict {}", verdict.verdict.word());
-    println!(
+    say!("");
+    say!("verdict {}", verdict.verdict.word());
+    say!(
         "orders  {} issued, {} orders/s over the {} s of traffic",
-        verdict.orders_issued, verdict.orders_per_s, verdict.traffic_s
+        verdict.orders_issued,
+        verdict.orders_per_s,
+        verdict.traffic_s
     );
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        println!(
-            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} at the run's best"
-        );
+        say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} at the run's best");
     }
-    verdict.footprints.iter().for_each(|growth| println!("taken   {growth}"));
-    println!("judged  {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
-    println!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
+    verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
+    say!("judged  {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
+    say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
-        println!("pauses  of writes around {count} leader kills: median {median} ms, longest {max} ms");
+        say!("pauses  of writes around {count} leader kills: median {median} ms, longest {max} ms");
     }
 }
 
 fn print_violations(shown: &[Violation]) {
     for violation in shown {
-        println!("       {} (ops {:?}, log index {:?})", violation.text, violation.ops, violation.log_index);
+        say!("       {} (ops {:?}, log index {:?})", violation.text, violation.ops, violation.log_index);
     }
 }
 

@@ -9,6 +9,9 @@
 //!   comments, the serial code from its specification: a mistake of the system cannot hide in code that both share.
 //! - A way to judge that needs the cluster. [`recheck`] works from the files of a run's folder alone.
 
+// They panic when their reader has gone: see `say`.
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 pub mod auditor;
 pub mod checks;
 pub mod clerk;
@@ -44,6 +47,7 @@ pub mod report;
 pub mod resources;
 pub mod run;
 pub mod runs;
+mod say;
 pub mod scenario;
 pub mod serial_code;
 pub mod shrink;

@@ -1,6 +1,8 @@
 //! The drill tool's command line.
 
-use std::io::{Write, stdin, stdout};
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+use std::io::{stdin, stdout};
 use std::net::SocketAddr;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
@@ -21,7 +23,7 @@ use stampede_chaos::scenario::{Scenario, Span};
 use stampede_chaos::shrink::{self, Failed};
 use stampede_chaos::undo::Confirmed;
 use stampede_chaos::verdict::Exit;
-use stampede_chaos::{doctor, heal, judge, limits, plan_text, suite, view};
+use stampede_chaos::{doctor, heal, judge, limits, plan_text, say, say_aside, suite, view};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -224,14 +226,14 @@ fn main() -> ExitCode {
     let exit = match panic::catch_unwind(AssertUnwindSafe(|| execute(cli.command))) {
         Ok(Ok(exit)) => exit,
         Ok(Err(error)) => {
-            eprintln!("error: {error:#}");
+            say_aside!("error: {error:#}");
             Exit::ToolFailed
         }
         Err(_) => Exit::ToolFailed,
     };
     if is_run {
         // Said aloud, and last: whoever starts the tool through make gets 2 from it for every other code than 0.
-        let _unprinted = writeln!(stdout(), "exit    {} ({})", exit as u8, exit.meaning());
+        say!("exit    {} ({})", exit as u8, exit.meaning());
     }
     exit.into()
 }
@@ -251,7 +253,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {
-                print!("{}", plan_text::plan(&scenario, seed));
+                say_lines(&plan_text::plan(&scenario, seed));
                 Ok(Exit::Held)
             }
             Err(error) => Ok(usage(&error)),
@@ -298,7 +300,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     let (nodes, named) = match (cluster, arguments.cluster) {
         (Some(file), Some(path)) => {
             if let Err(error) = file.serves(&scenario) {
-                println!("this cluster cannot run it: {error:#}");
+                say!("this cluster cannot run it: {error:#}");
                 return Ok(Exit::Inconclusive);
             }
             (Nodes::Found { file: Box::new(file), tool }, format!(" --cluster {}", path.display()))
@@ -306,7 +308,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
         _ => {
             let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
             if let Some(missing) = doctor::missing(&scenario, &node) {
-                println!("this machine cannot run it: no {missing}; `stampede-chaos doctor` has the whole list");
+                say!("this machine cannot run it: no {missing}; `stampede-chaos doctor` has the whole list");
                 return Ok(Exit::Inconclusive);
             }
             let named = arguments.node_binary.map(|path| format!(" --node-binary {}", path.display())).unwrap_or_default();
@@ -328,10 +330,10 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     judgement.print();
     // Absent if it was stopped before it began.
     for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
-        println!("build   {program} {version}");
+        say!("build   {program} {version}");
     }
-    println!("seed    {seed}");
-    println!("again   {}", options.command);
+    say!("seed    {seed}");
+    say!("again   {}", options.command);
     Ok(judgement.exit)
 }
 
@@ -366,7 +368,7 @@ fn of_runs<const N: usize>(
         }
     }
     let found = <[PastRun; N]>::try_from(found).expect("one for each folder");
-    say(&text(&found));
+    say_lines(&text(&found));
     Ok(Exit::Held)
 }
 
@@ -375,20 +377,19 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
         Ok(read) => read,
         Err(error) => return Ok(usage(&error)),
     };
-    say(&runs::list::render(&runs, output));
+    say_lines(&runs::list::render(&runs, output));
     for why in left_out {
-        eprintln!("left out: {why}");
+        say_aside!("left out: {why}");
     }
     Ok(Exit::Held)
 }
 
-/// A reader that has gone (`| head`) has what it wanted.
-fn say(text: &str) {
-    let _unprinted = stdout().write_all(text.as_bytes());
+fn say_lines(text: &str) {
+    text.lines().for_each(|line| say!("{line}"));
 }
 
 fn usage(error: &anyhow::Error) -> Exit {
-    eprintln!("error: {error:#}");
+    say_aside!("error: {error:#}");
     Exit::Usage
 }
 

@@ -16,6 +16,7 @@ use crate::interrupt::Interrupt;
 use crate::judge::Judgement;
 use crate::progress::Live;
 use crate::run;
+use crate::say;
 use crate::scenario::Scenario;
 use crate::verdict::Exit;
 use table::Row;
@@ -140,9 +141,9 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
             return Ok(Exit::Interrupted);
         }
         let held = judgement.exit == Exit::Held;
-        println!("sound build  {scenario:<22} seed {seed:<3} {}", if held { "held" } else { "NOT HELD" });
+        say!("sound build  {scenario:<22} seed {seed:<3} {}", if held { "held" } else { "NOT HELD" });
         if !held {
-            println!("             {}", judgement.summary());
+            say!("             {}", judgement.summary());
         }
         all_well &= held;
     }
@@ -172,14 +173,14 @@ fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interr
         let named: Vec<&str> = judgement.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
         if judgement.exit == Exit::Violated && !named.is_empty() {
             let (names, seconds) = (named.join(" "), start.elapsed().as_secs());
-            println!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
+            say!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
             return Ok(Hunt::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
         }
         last = Some(judgement);
     }
-    println!("planted bug {:<2} NOT FOUND in {} seeds of {}: {}", bug.number, options.seeds, bug.scenario, bug.what);
+    say!("planted bug {:<2} NOT FOUND in {} seeds of {}: {}", bug.number, options.seeds, bug.scenario, bug.what);
     if let Some(judgement) = last {
-        println!("             last: {}", judgement.summary());
+        say!("             last: {}", judgement.summary());
     }
     Ok(Hunt::Missed)
 }

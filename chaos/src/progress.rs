@@ -1,13 +1,13 @@
 //! What the run is doing, for people: the phase that it is in, and one line a second on standard error, unless [`crate::view`] shows
 //! it on the whole terminal.
 
-use std::io::{Write as _, stderr};
 use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Instant;
 
 use crate::cluster::Cluster;
+use crate::say_aside;
 use crate::traffic::Gauges;
 
 /// How a run shows itself while it lasts.
@@ -56,8 +56,7 @@ impl Progress {
 
     pub fn say(&self, line: &str) {
         if self.says() {
-            // A terminal that has gone must not end the run from within.
-            let _nobody_reads = writeln!(stderr(), "{line}");
+            say_aside!("{line}");
         }
     }
 

@@ -17,6 +17,7 @@ use crate::interrupt::Interrupt;
 use crate::limits;
 use crate::progress::Live;
 use crate::run;
+use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
 use crate::verdict::Exit;
 
@@ -74,7 +75,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
         match doctor::missing(&scenario, &options.binaries.node) {
             None => can_run.push((scenario, text)),
             Some(missing) => {
-                println!("{name:<26} cannot run here: no {missing}");
+                say!("{name:<26} cannot run here: no {missing}");
                 not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive });
             }
         }
@@ -90,9 +91,9 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     }
     let runs = done.len();
     not_held.extend(done.into_iter().filter(|one| one.exit != Exit::Held));
-    println!("{runs} runs in {} s, {} not held", start.elapsed().as_secs(), not_held.len());
+    say!("{runs} runs in {} s, {} not held", start.elapsed().as_secs(), not_held.len());
     for Done { what, exit } in &not_held {
-        println!("  {what}: {}", exit.meaning());
+        say!("  {what}: {}", exit.meaning());
     }
     Ok(worst(not_held.iter().map(|one| one.exit)))
 }
@@ -138,7 +139,7 @@ fn one_run(one: &Planned<'_>, options: &Options, interrupt: &Interrupt) -> Done 
         Err(error) => (Exit::ToolFailed, format!("{error:#}")),
     };
     if exit != Exit::Interrupted {
-        println!("{name:<26} seed {seed:<3} {:>4} s  {told}", begun.elapsed().as_secs());
+        say!("{name:<26} seed {seed:<3} {:>4} s  {told}", begun.elapsed().as_secs());
     }
     Done { what: format!("{name} seed {seed}"), exit }
 }

@@ -65,6 +65,19 @@ fn show_says_what_a_run_came_to() {
 }
 
 #[test]
+fn a_reader_that_has_gone_does_not_change_the_exit_code() {
+    let drills = tempfile::tempdir().unwrap();
+    let folder = write(&clean(7, 600, 12), &drills.path().join("one"));
+    for (arguments, code) in [(["recheck", path(&folder)], 0), (["plan", "smoke"], 0), (["plan", "no-such-scenario"], 64)] {
+        let (reader, nobody_reads) = std::io::pipe().unwrap();
+        drop(reader);
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
+        let ended = tool.args(arguments).stdout(nobody_reads.try_clone().unwrap()).stderr(nobody_reads).status().unwrap();
+        assert_eq!(ended.code(), Some(code), "{arguments:?}");
+    }
+}
+
+#[test]
 fn a_run_that_was_not_judged_is_shown_as_that() {
     let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);

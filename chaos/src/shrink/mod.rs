@@ -23,6 +23,7 @@ use crate::faults::plan::Plan;
 use crate::interrupt::Interrupt;
 use crate::run;
 use crate::runs::PastRun;
+use crate::say;
 use crate::scenario::Scenario;
 use crate::verdict::Exit;
 use pieces::Pieces;
@@ -96,7 +97,7 @@ impl Failed {
 /// The tool or its surroundings failed.
 pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
-        println!("this machine cannot run it: no {missing}");
+        say!("this machine cannot run it: no {missing}");
         return Ok(Exit::Inconclusive);
     }
     let folder = options.out.clone().unwrap_or_else(|| default_folder(failed));
@@ -104,11 +105,11 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
     std::fs::create_dir(&folder).with_context(|| format!("making {}", folder.display()))?;
     let pieces = Pieces::of(&failed.scenario, &failed.plan);
     let (count, violated) = (pieces.len(), failed.violated.join(" "));
-    println!("shrinking {}, seed {}: {count} faults, broken: {violated}", failed.run, failed.seed);
-    println!("nodes     {}", options.binaries.node.display());
+    say!("shrinking {}, seed {}: {count} faults, broken: {violated}", failed.run, failed.seed);
+    say!("nodes     {}", options.binaries.node.display());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
     if let Some(note) = failed.other_build(&runtime.block_on(node_version(&options.binaries))) {
-        println!("note      {note}");
+        say!("note      {note}");
     }
     drop(runtime);
     let mut trials = Trials {
@@ -162,9 +163,9 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
         if let (0, Some(failure)) = (tally.judged, tally.failure) {
             return Err(failure);
         }
-        println!("nothing to shrink: {} runs, and none broke {} again", tally.runs, failed.violated.join(" or "));
+        say!("nothing to shrink: {} runs, and none broke {} again", tally.runs, failed.violated.join(" or "));
         if tally.unjudged > 0 {
-            println!("{} of them could not be judged", tally.unjudged);
+            say!("{} of them could not be judged", tally.unjudged);
         }
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
@@ -172,9 +173,9 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
     let again = binaries.run_command(file.display(), failed.seed);
     let text = smallest_file(failed, &smallest, is_minimal, tally.unjudged, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
-    println!("\n{text}");
-    println!("runs    {}, of {} candidates", tally.runs, tally.candidates);
-    println!("kept    {}", file.display());
+    say!("\n{text}");
+    say!("runs    {}, of {} candidates", tally.runs, tally.candidates);
+    say!("kept    {}", file.display());
     Ok(exit)
 }
 

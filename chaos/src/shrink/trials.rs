@@ -15,6 +15,7 @@ use crate::interrupt::Interrupt;
 use crate::judge::Judgement;
 use crate::progress::Live;
 use crate::run;
+use crate::say;
 use crate::scenario::Scenario;
 use crate::verdict::{Exit, Verdict};
 
@@ -69,7 +70,7 @@ impl Trials<'_> {
     /// Runs a candidate until it fails, as often as it is to be repeated. `what`: for people.
     pub(super) fn of(&mut self, scenario: &Scenario, what: &str) -> Trial {
         self.tally.candidates += 1;
-        println!("candidate {:<3} {what}", self.tally.candidates);
+        say!("candidate {:<3} {what}", self.tally.candidates);
         let mut runs = 0;
         repeated(self.repeats, || {
             runs += 1;
@@ -92,7 +93,7 @@ impl Trials<'_> {
             judgement
         });
         let (trial, told) = self.ruled(scenario, nth, &judgement);
-        println!("  run {nth} of {}: {told} ({} s)", self.repeats, start.elapsed().as_secs());
+        say!("  run {nth} of {}: {told} ({} s)", self.repeats, start.elapsed().as_secs());
         trial
     }
 
