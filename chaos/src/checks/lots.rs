@@ -153,7 +153,7 @@ impl OfLots {
 ///
 /// Each swap brings one value home. They are made in passes, not along the cycles: so none waits for the memory of the one before.
 fn in_their_order<T>(mut nths: Vec<u32>, mut values: Vec<T>) -> Vec<T> {
-    while !nths.is_sorted() {
+    while (0..).zip(&nths).any(|(at, nth)| at != *nth) {
         for at in 0..nths.len() {
             let home = nths[at] as usize;
             if home != at {
@@ -173,5 +173,11 @@ mod tests {
     #[test]
     fn each_value_comes_to_stand_where_its_number_says() {
         assert_eq!(in_their_order(vec![2, 0, 1, 3, 5, 4], "cabdfe".into()), b"abcdef");
+    }
+
+    #[test]
+    #[should_panic(expected = "no call is in two lots")]
+    fn a_number_that_is_there_twice_is_noticed_also_where_all_are_in_order() {
+        in_their_order(vec![0, 0, 2], vec![(); 3]);
     }
 }
