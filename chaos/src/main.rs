@@ -2,7 +2,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-use std::io::{stdin, stdout};
+use std::io::{ErrorKind, Write, stdin, stdout};
 use std::net::SocketAddr;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
@@ -253,7 +253,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {
-                say_lines(&plan_text::plan(&scenario, seed));
+                print_whole(&plan_text::plan(&scenario, seed))?;
                 Ok(Exit::Held)
             }
             Err(error) => Ok(usage(&error)),
@@ -368,7 +368,7 @@ fn of_runs<const N: usize>(
         }
     }
     let found = <[PastRun; N]>::try_from(found).expect("one for each folder");
-    say_lines(&text(&found));
+    print_whole(&text(&found))?;
     Ok(Exit::Held)
 }
 
@@ -377,15 +377,19 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
         Ok(read) => read,
         Err(error) => return Ok(usage(&error)),
     };
-    say_lines(&runs::list::render(&runs, output));
+    print_whole(&runs::list::render(&runs, output))?;
     for why in left_out {
         say_aside!("left out: {why}");
     }
     Ok(Exit::Held)
 }
 
-fn say_lines(text: &str) {
-    text.lines().for_each(|line| say!("{line}"));
+/// Of a command that does nothing else: it has failed if its text is lost, but for a reader that has gone.
+fn print_whole(text: &str) -> anyhow::Result<()> {
+    match stdout().write_all(text.as_bytes()) {
+        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => anyhow::bail!("the output was not written whole: {cause}"),
+        _ => Ok(()),
+    }
 }
 
 fn usage(error: &anyhow::Error) -> Exit {

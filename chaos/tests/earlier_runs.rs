@@ -78,6 +78,15 @@ fn a_reader_that_has_gone_does_not_change_the_exit_code() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_plan_that_a_full_disk_did_not_take_is_the_tools_failure() {
+    let full = fs::File::options().write(true).open("/dev/full").unwrap();
+    let ended = Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).args(["plan", "smoke"]).stdout(full).output().unwrap();
+    assert_eq!(ended.status.code(), Some(3));
+    assert!(String::from_utf8_lossy(&ended.stderr).contains("not written whole"));
+}
+
+#[test]
 fn a_run_that_was_not_judged_is_shown_as_that() {
     let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
