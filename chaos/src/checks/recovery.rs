@@ -1,11 +1,13 @@
 //! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
+//! They do not stop again for longer than the first, until the next fault: a node that comes back must not take the service away.
 //!
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
 
+use std::iter::once;
 use std::ops::Range;
 
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows};
+use super::timeline::{Acknowledged, MS, Window, arrivals_end, is_arrival, windows};
 use super::{Evidence, Finding};
 use crate::evidence::Moment;
 use crate::figures::percentile;
@@ -33,13 +35,17 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             continue;
         };
         if healthy_ns == window.fired_ns && !windows[..at].iter().any(|other| window.injected_ns <= other.undone_ns) {
-            served_until_it_was_met(evidence, writes, window, &mut finding);
+            // A full disk, or a crash point, lies in wait. A node that hangs on it must not keep the others from serving.
+            no_pause(evidence, writes, window, window.injected_ns..window.fired_ns, "before its node ended", &mut finding);
         }
         // Below a bound, the next fault or the end of the arrivals excuses whatever is seen.
         let leaves = |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
         if leaves(bounds.first_success_ms) {
             successes += 1;
-            first_success(evidence, writes, window, healthy_ns, &mut finding);
+            if let Some(first_ns) = first_success(evidence, writes, window, healthy_ns, &mut finding) {
+                let during = undisturbed(evidence, window, first_ns..next_ns);
+                no_pause(evidence, writes, window, during, "after service was back", &mut finding);
+            }
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
@@ -64,22 +70,51 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     finding
 }
 
-/// A full disk, or a crash point, lies in wait. A node that hangs on it before it ends must not keep the others from serving.
-fn served_until_it_was_met(evidence: &Evidence, writes: &[Acknowledged], window: &Window, finding: &mut Finding) {
+/// Of the time behind a fault, that in which nothing gives the cluster a reason not to write. Also a fault that did not land, or
+/// lies in wait, ends it; and with no room on any disk new orders are refused by right.
+fn undisturbed(evidence: &Evidence, window: &Window, behind: Range<u64>) -> Range<u64> {
+    let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
+    let fired_later = at(FaultStage::Injected).map(|event| event.at_ns).filter(|at_ns| *at_ns > window.fired_ns);
+    let without_room = at(FaultStage::Healed).filter(|event| *event.kind == *FaultKind::LowDiskAll.name());
+    let room_again = without_room
+        .filter(|event| at(FaultStage::Injected).any(|fired| fired.fault == event.fault && fired.at_ns <= window.fired_ns));
+    room_again.map(|event| event.at_ns).fold(behind.start, u64::max)..fired_later.fold(behind.end, u64::min)
+}
+
+/// From when a buyer comes, some write succeeds within the bound of the first.
+fn no_pause(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    window: &Window,
+    during: Range<u64>,
+    when: &str,
+    finding: &mut Finding,
+) {
     let bound_ms = evidence.facts.bounds.first_success_ms;
-    let from = writes.partition_point(|write| write.returned_ns < window.injected_ns);
-    let during = writes[from..].iter().map(|write| write.returned_ns).take_while(|at_ns| *at_ns < window.fired_ns);
-    let times: Vec<u64> = [window.injected_ns].into_iter().chain(during).chain([window.fired_ns]).collect();
-    if let Some(pause) = times.windows(2).find(|pair| pair[1] - pair[0] > bound_ms.saturating_mul(MS)) {
-        let why = format!(
-            "before its node ended no write succeeded for {} ms, the bound is {bound_ms} ms",
-            (pause[1] - pause[0]) / MS
-        );
-        late(evidence, &Window { fired_ns: pause[0], ..window.clone() }, pause[0], bound_ms, &why, finding);
+    let from = writes.partition_point(|write| write.returned_ns < during.start);
+    let answers = writes[from..].iter().map(|write| write.returned_ns).take_while(|at_ns| *at_ns < during.end);
+    let pauses =
+        once(during.start).chain(answers.clone()).zip(answers.chain(once(during.end))).map(|(from, until)| from..until);
+    let is_long = |pause: &Range<u64>| pause.end.saturating_sub(pause.start) > bound_ms.saturating_mul(MS);
+    let mut felt = pauses.filter(is_long).filter_map(|pause| Some(next_arrival(evidence, pause.start)?..pause.end));
+    if let Some(Range { start: came_ns, end }) = felt.find(is_long) {
+        let why = format!("{when} no write succeeded for {} ms, the bound is {bound_ms} ms", (end - came_ns) / MS);
+        late(evidence, &Window { fired_ns: came_ns, ..window.clone() }, came_ns, bound_ms, &why, finding);
     }
 }
 
-fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, healthy_ns: u64, finding: &mut Finding) {
+fn next_arrival(evidence: &Evidence, from_ns: u64) -> Option<u64> {
+    evidence.moments.iter().filter(|call| is_arrival(call)).map(|call| call.invoked_ns).find(|at_ns| *at_ns >= from_ns)
+}
+
+/// When it was, if there was one.
+fn first_success(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    window: &Window,
+    healthy_ns: u64,
+    finding: &mut Finding,
+) -> Option<u64> {
     let bound_ms = evidence.facts.bounds.first_success_ms;
     // The acknowledgement must come after the majority was healthy; the call may be older and have waited.
     let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
@@ -90,6 +125,7 @@ fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, 
         let why = format!("the first write succeeded {took}, the bound is {bound_ms} ms");
         late(evidence, window, healthy_ns, bound_ms, &why, finding);
     }
+    first_ns
 }
 
 /// A bound was broken: by the system, if the tool itself was in time.

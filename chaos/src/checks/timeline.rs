@@ -62,8 +62,12 @@ pub fn issues(ops: &[Op]) -> Vec<u64> {
 /// Until when somebody would have noticed that nothing works: the last arrival of a buyer, for arrivals wait for nobody.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
-    let is_arrival = |call: &&Moment| call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder;
-    evidence.moments.iter().filter(is_arrival).map(|call| call.invoked_ns).max().unwrap_or(0)
+    evidence.moments.iter().filter(|call| is_arrival(call)).map(|call| call.invoked_ns).max().unwrap_or(0)
+}
+
+/// A buyer's first call.
+pub(super) fn is_arrival(call: &Moment) -> bool {
+    call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder
 }
 
 /// A fault, when it fired, and from when on a majority was healthy again.

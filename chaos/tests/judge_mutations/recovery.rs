@@ -28,6 +28,23 @@ fn v14_latency_that_stays_high_after_a_fault() {
     });
 }
 
+#[test]
+fn v14_service_that_was_back_and_went_away_again() {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    run.facts.bounds.first_success_ms = 500;
+    let gone_ns = last_kill_ns(&run) + 800_000_000;
+    for record in &mut run.records {
+        if let Record::Return(answer) = record
+            && answer.at_ns > gone_ns
+        {
+            answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
+        }
+    }
+    let verdict = judged(&run);
+    let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
+    assert!(shown.any(|shown| shown.text.contains("after service was back")), "{}", summary(&verdict));
+}
+
 fn answer_late_after_the_last_kill(run: &mut Run) {
     let killed_ns = last_kill_ns(run);
     for record in &mut run.records {

@@ -69,6 +69,10 @@ fn judged(evidence: &Evidence) -> (u64, u64, usize) {
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
+fn told(evidence: &Evidence) -> Vec<String> {
+    bounded_recovery(evidence, &acknowledged_writes(evidence)).shown.into_iter().map(|shown| shown.text).collect()
+}
+
 const LONG_MS: u64 = 8_000;
 
 /// Its disk is full after a second, and it ends after four. From two seconds on nothing is answered for `pause_ms`.
@@ -94,6 +98,49 @@ fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
     let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
     beside.faults.extend(pause);
     assert_eq!(judged(&beside).1, 0, "the pause is another fault's");
+}
+
+/// Service is back at once, and for two seconds. From 3 s on nothing is answered for `pause_ms`.
+fn relapses(pause_ms: u64) -> Evidence {
+    killed(LONG_MS, move |sent_ms| if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) })
+}
+
+fn with_event(mut evidence: Evidence, (fault, stage, kind): (u32, FaultStage, &str), at_ms: u64) -> Evidence {
+    evidence.faults.push(FaultEvent { fault, stage, kind: kind.into(), at_ns: at_ms * MS, ..evidence.faults[1].clone() });
+    evidence
+}
+
+#[test]
+fn service_that_was_back_does_not_go_away_again() {
+    assert_eq!([500, 501, LONG_MS].map(|pause_ms| judged(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
+}
+
+#[test]
+fn a_pause_counts_from_when_a_buyer_came() {
+    let nobody_until = |until_ms: u64| {
+        let mut evidence = relapses(2_000);
+        evidence.moments.retain(|call| !(3_000 * MS..until_ms * MS).contains(&call.invoked_ns));
+        judged(&evidence)
+    };
+    assert_eq!([4_490, 4_500].map(nobody_until), [(2, 1, 0), (2, 0, 0)]);
+}
+
+#[test]
+fn a_pause_is_not_held_against_the_fault_before_from_when_another_is_fired() {
+    let fired_at = |at_ms| judged(&with_event(relapses(2_000), (2, FaultStage::Injected, "crash-leader"), at_ms)).1;
+    assert_eq!([3_500, 3_501].map(fired_at), [0, 1]);
+}
+
+#[test]
+fn nothing_need_be_written_until_the_disks_have_room_again() {
+    let room_at = |kind: &str, at_ms| {
+        let mut evidence = with_event(relapses(2_000), (1, FaultStage::Healed, kind), at_ms);
+        evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
+        judged(&evidence).1
+    };
+    assert_eq!([room_at("low-disk-all", 4_490), room_at("low-disk-all", 4_500), room_at("low-disk-leader", 4_500)], [1, 0, 1]);
+    let later = with_event(relapses(2_000), (2, FaultStage::Injected, "low-disk-all"), 6_000);
+    assert_eq!(judged(&with_event(later, (2, FaultStage::Healed, "low-disk-all"), 7_000)).1, 1, "they were low only later");
 }
 
 #[test]
@@ -172,7 +219,7 @@ fn a_write_counts_from_when_a_majority_is_healthy() {
     let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
     let mut evidence = killed(LONG_MS, at_that_moment);
     evidence.processes[2].at_ns = 1_200 * MS;
-    assert_eq!(judged(&evidence).1, 0);
+    assert_eq!(told(&evidence), ["fault 1: after service was back no write succeeded for 600 ms, the bound is 500 ms"]);
 }
 
 #[test]
@@ -195,11 +242,9 @@ fn the_baseline_is_of_what_was_answered_before_the_fault() {
 
 #[test]
 fn what_is_late_is_told_in_milliseconds() {
-    let told = |evidence: &Evidence| bounded_recovery(evidence, &acknowledged_writes(evidence)).shown[0].text.clone();
-    let slow = killed(LONG_MS, |sent_ms| sent_ms + 300);
-    assert!(told(&slow).contains("p99 was not back at 50 ms within 2000 ms"), "{}", told(&slow));
+    assert_eq!(told(&killed(LONG_MS, |sent_ms| sent_ms + 300)), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
     let late = killed(LONG_MS, |sent_ms| 1_600.max(sent_ms + 5));
-    assert!(told(&late).contains("succeeded after 600 ms, the bound is 500 ms"), "{}", told(&late));
+    assert_eq!(told(&late), ["fault 1: the first write succeeded after 600 ms, the bound is 500 ms"]);
 }
 
 #[test]
