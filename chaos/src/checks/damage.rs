@@ -34,7 +34,7 @@ pub(super) fn finding() -> Finding {
 pub fn damage_is_told(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     let (damaged, mistaken) = (times_of(evidence, Hurt::Damages), times_of(evidence, Hurt::StartsWrongly));
-    for event in &evidence.processes {
+    for event in evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &mistaken))) {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
         let node = event.node;
@@ -79,19 +79,18 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// Of a run that was stopped: what nodes said by their own exit codes. The tool's teardown kills, and takes away the backup that a
-/// node was wrongly started on: neither end counts.
+/// Of a run that was stopped: what nodes said by their own exit codes.
 #[must_use]
 pub fn proved_by_exits(evidence: &Evidence) -> Finding {
-    let mistaken = times_of(evidence, Hurt::StartsWrongly);
-    let counts = |event: &ProcessEvent| {
-        let is_cut_short =
-            |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
-        !matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. }) && !mistaken.iter().any(is_cut_short)
-    };
-    let mut processes = evidence.processes.clone();
-    processes.retain(counts);
-    damage_is_told(&Evidence { faults: evidence.faults.clone(), processes, ..Evidence::default() })
+    let (faults, processes) = (evidence.faults.clone(), evidence.processes.clone());
+    damage_is_told(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
+}
+
+/// A tool that is stopped kills, and takes away the backup that a node was wrongly started on: neither end is the node's doing.
+fn may_be_teardown(event: &ProcessEvent, mistaken: &[Damaged]) -> bool {
+    let is_cut_short =
+        |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
+    matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. }) || mistaken.iter().any(is_cut_short)
 }
 
 /// The end of the process that the fault hit; or the start of the next, if it ended before the fault was written down.
