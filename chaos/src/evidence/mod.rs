@@ -95,27 +95,32 @@ impl Parts {
 }
 
 impl Evidence {
-    /// First the [`Links`] and the heads of the scans, while another thread reads the log; then the calls, into their lots.
+    /// The heads of the scans, which are mostly a wait for the disk, are read beside all else.
     ///
     /// # Errors
     /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.
     pub fn read(folder: &RunFolder, scratch: &Scratch) -> io::Result<(Self, Parts)> {
         let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
-        let lots = lots::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
-        let mut calls = Sorter::create(scratch, lots)?;
-        let ((links, (heads, gaps)), log) = beside(
-            || (Links::read(&folder.history(), lots), scans::heads(folder, &evidence.facts.nodes)),
-            || Log::read(&folder.log(), scratch.path().join("log")),
-        );
-        evidence.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
-        let mut reads = Shelves::create(scratch, evidence.log.last_index())?;
-        Calls::new(&mut evidence, &links, &mut calls, &mut reads).read(&folder.history());
-        evidence.gaps.extend(evidence.log.hole.clone());
+        let nodes = evidence.facts.nodes.clone();
+        let (parts, (heads, gaps)) = beside(|| evidence.read_calls(folder, scratch), || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
         evidence.scans = heads;
+        Ok((evidence, parts?))
+    }
+
+    /// First the [`Links`], while another thread reads the log; then the calls, into their lots.
+    fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch) -> io::Result<Parts> {
+        let lots = lots::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
+        let mut calls = Sorter::create(scratch, lots)?;
+        let (links, log) =
+            beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
+        self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
+        let mut reads = Shelves::create(scratch, self.log.last_index())?;
+        Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history());
+        self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
-        Ok((evidence, Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? }))
+        Ok(Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
     }
 
     /// One node for each different content: what holds for its records holds for those of the others.
