@@ -34,7 +34,9 @@ pub(super) fn finding() -> Finding {
 pub fn damage_is_told(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     let (damaged, mistaken) = (times_of(evidence, Hurt::Damages), times_of(evidence, Hurt::StartsWrongly));
-    for event in evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &mistaken))) {
+    for event in
+        evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
+    {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
         let node = event.node;
@@ -86,11 +88,13 @@ pub fn proved_by_exits(evidence: &Evidence) -> Finding {
     damage_is_told(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
 }
 
-/// A tool that is stopped kills, and takes away the backup that a node was wrongly started on: neither end is the node's doing.
-fn may_be_teardown(event: &ProcessEvent, mistaken: &[Damaged]) -> bool {
+/// A tool that is stopped during a fault ends its node, and takes away the backup that it was wrongly started on: neither is the
+/// node's doing.
+fn may_be_teardown(event: &ProcessEvent, damaged: &[Damaged], mistaken: &[Damaged]) -> bool {
     let is_cut_short =
         |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
-    matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. }) || mistaken.iter().any(is_cut_short)
+    let was_told_to = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
+    (was_told_to && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
 /// The end of the process that the fault hit; or the start of the next, if it ended before the fault was written down.
@@ -278,6 +282,20 @@ mod tests {
                 violations,
                 "{kind}"
             );
+        }
+    }
+
+    #[test]
+    fn a_cut_history_excuses_an_end_only_during_a_fault_that_it_cuts_short() {
+        for kind in ["flip-log-follower", "wrong-id-follower"] {
+            for (history_is_cut, is_healed, violations) in [(true, false, 0), (true, true, 1), (false, false, 1)] {
+                let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+                faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
+                let processes =
+                    vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code: Some(0), signal: None } }];
+                let finding = damage_is_told(&Evidence { faults, processes, history_is_cut, ..Evidence::default() });
+                assert_eq!(finding.violations, violations, "{kind} {history_is_cut} {is_healed}");
+            }
         }
     }
 

@@ -26,6 +26,7 @@ pub mod lots;
 mod made;
 pub mod money;
 pub mod overload;
+mod pauses;
 pub mod raft;
 pub mod reach;
 mod reads;

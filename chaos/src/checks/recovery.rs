@@ -1,14 +1,13 @@
 //! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
-//! They do not stop again for longer than the first, until the next fault: a node that comes back must not take the service away.
+//! Nor do they stop later for longer than the first ([`super::pauses`]).
 //!
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
 
-use std::iter::once;
 use std::ops::Range;
 
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, is_arrival, windows};
-use super::{Evidence, Finding};
+use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows};
+use super::{Evidence, Finding, pauses};
 use crate::evidence::Moment;
 use crate::figures::percentile;
 use crate::history::{Bounds, FaultStage, Purpose};
@@ -27,25 +26,17 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     let windows = windows(evidence);
     let arrivals_end_ns = arrivals_end(evidence);
     let quick_ns = quick_ns(evidence, writes);
-    let (mut successes, mut latencies) = (0, 0);
+    let (mut recovering, mut latencies) = (Vec::new(), 0);
     for (at, window) in windows.iter().enumerate() {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
         let Some(healthy_ns) = window.healthy_ns else {
             finding.unsure(format!("fault {}: a majority was never healthy again", window.fault));
             continue;
         };
-        if healthy_ns == window.fired_ns && !windows[..at].iter().any(|other| window.injected_ns <= other.undone_ns) {
-            // A full disk, or a crash point, lies in wait. A node that hangs on it must not keep the others from serving.
-            no_pause(evidence, writes, window, window.injected_ns..window.fired_ns, "before its node ended", &mut finding);
-        }
         // Below a bound, the next fault or the end of the arrivals excuses whatever is seen.
         let leaves = |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
         if leaves(bounds.first_success_ms) {
-            successes += 1;
-            if let Some(first_ns) = first_success(evidence, writes, window, healthy_ns, &mut finding) {
-                let during = undisturbed(evidence, window, first_ns..next_ns);
-                no_pause(evidence, writes, window, during, "after service was back", &mut finding);
-            }
+            recovering.push(healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding));
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
@@ -55,66 +46,28 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             if !is_quick {
                 let (quick_ms, bound_ms) = (quick_ns / MS, bounds.p99_recovery_ms);
                 let why = format!("p99 was not back at {quick_ms} ms within {bound_ms} ms");
-                late(evidence, window, healthy_ns, bound_ms, &why, &mut finding);
+                late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
             }
         }
     }
-    finding.checked += successes + latencies;
-    if successes == 0 && !windows.is_empty() {
+    finding.checked += recovering.len() as u64 + latencies;
+    if recovering.is_empty() && !windows.is_empty() {
         finding.unsure("no fault left time enough to break bounds.first_success of the scenario");
     }
     if latencies == 0 && !windows.is_empty() {
         finding.unsure("no fault left time enough, or writes enough, to break bounds.p99_back of the scenario");
     }
+    for (fault, pause) in pauses::too_long(evidence, writes, &windows, recovering) {
+        let (pause_ms, bound_ms) = ((pause.end - pause.start) / MS, bounds.first_success_ms);
+        let why = format!("beside a healthy majority no write succeeded for {pause_ms} ms, the bound is {bound_ms} ms");
+        late(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
+    }
     fresh_writes(evidence, &mut finding);
     finding
 }
 
-/// Of the time behind a fault, that in which nothing gives the cluster a reason not to write. Also a fault that did not land, or
-/// lies in wait, ends it; and with no room on any disk new orders are refused by right.
-fn undisturbed(evidence: &Evidence, window: &Window, behind: Range<u64>) -> Range<u64> {
-    let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
-    let fired_later = at(FaultStage::Injected).map(|event| event.at_ns).filter(|at_ns| *at_ns > window.fired_ns);
-    let without_room = at(FaultStage::Healed).filter(|event| *event.kind == *FaultKind::LowDiskAll.name());
-    let room_again = without_room
-        .filter(|event| at(FaultStage::Injected).any(|fired| fired.fault == event.fault && fired.at_ns <= window.fired_ns));
-    room_again.map(|event| event.at_ns).fold(behind.start, u64::max)..fired_later.fold(behind.end, u64::min)
-}
-
-/// From when a buyer comes, some write succeeds within the bound of the first.
-fn no_pause(
-    evidence: &Evidence,
-    writes: &[Acknowledged],
-    window: &Window,
-    during: Range<u64>,
-    when: &str,
-    finding: &mut Finding,
-) {
-    let bound_ms = evidence.facts.bounds.first_success_ms;
-    let from = writes.partition_point(|write| write.returned_ns < during.start);
-    let answers = writes[from..].iter().map(|write| write.returned_ns).take_while(|at_ns| *at_ns < during.end);
-    let pauses =
-        once(during.start).chain(answers.clone()).zip(answers.chain(once(during.end))).map(|(from, until)| from..until);
-    let is_long = |pause: &Range<u64>| pause.end.saturating_sub(pause.start) > bound_ms.saturating_mul(MS);
-    let mut felt = pauses.filter(is_long).filter_map(|pause| Some(next_arrival(evidence, pause.start)?..pause.end));
-    if let Some(Range { start: came_ns, end }) = felt.find(is_long) {
-        let why = format!("{when} no write succeeded for {} ms, the bound is {bound_ms} ms", (end - came_ns) / MS);
-        late(evidence, &Window { fired_ns: came_ns, ..window.clone() }, came_ns, bound_ms, &why, finding);
-    }
-}
-
-fn next_arrival(evidence: &Evidence, from_ns: u64) -> Option<u64> {
-    evidence.moments.iter().filter(|call| is_arrival(call)).map(|call| call.invoked_ns).find(|at_ns| *at_ns >= from_ns)
-}
-
-/// When it was, if there was one.
-fn first_success(
-    evidence: &Evidence,
-    writes: &[Acknowledged],
-    window: &Window,
-    healthy_ns: u64,
-    finding: &mut Finding,
-) -> Option<u64> {
+/// When it was; `u64::MAX`: never.
+fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, healthy_ns: u64, finding: &mut Finding) -> u64 {
     let bound_ms = evidence.facts.bounds.first_success_ms;
     // The acknowledgement must come after the majority was healthy; the call may be older and have waited.
     let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
@@ -123,15 +76,18 @@ fn first_success(
     if took_ns > bound_ms.saturating_mul(MS) {
         let took = first_ns.map_or("never".into(), |_| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}, the bound is {bound_ms} ms");
-        late(evidence, window, healthy_ns, bound_ms, &why, finding);
+        late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
     }
-    first_ns
+    first_ns.unwrap_or(u64::MAX)
 }
 
-/// A bound was broken: by the system, if the tool itself was in time.
-fn late(evidence: &Evidence, window: &Window, healthy_ns: u64, bound_ms: u64, why: &str, finding: &mut Finding) {
-    let fault = window.fault;
-    match tool_was_late(evidence, window.fired_ns..healthy_ns.saturating_add(bound_ms.saturating_mul(MS))) {
+const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
+    from_ns.saturating_add(bound_ms.saturating_mul(MS))
+}
+
+/// A bound was broken: by the system, if the tool itself was in time `during` it.
+fn late(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
+    match tool_was_late(evidence, during) {
         Some(excuse) => finding.unsure(format!("fault {fault}: {why}; but {excuse}")),
         None => finding.violated(&[], None, || format!("fault {fault}: {why}")),
     }

@@ -62,12 +62,8 @@ pub fn issues(ops: &[Op]) -> Vec<u64> {
 /// Until when somebody would have noticed that nothing works: the last arrival of a buyer, for arrivals wait for nobody.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
-    evidence.moments.iter().filter(|call| is_arrival(call)).map(|call| call.invoked_ns).max().unwrap_or(0)
-}
-
-/// A buyer's first call.
-pub(super) fn is_arrival(call: &Moment) -> bool {
-    call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder
+    let is_arrival = |call: &&Moment| call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder;
+    evidence.moments.iter().filter(is_arrival).map(|call| call.invoked_ns).max().unwrap_or(0)
 }
 
 /// A fault, when it fired, and from when on a majority was healthy again.
@@ -152,11 +148,13 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
 /// While some node was down and a majority up.
 #[must_use]
 pub fn partial_outages(evidence: &Evidence) -> Vec<Range<u64>> {
-    let health = Health::of(evidence);
-    let ends = health.changes.iter().skip(1).map(|(at_ns, _)| *at_ns).chain([evidence.last_ns]);
-    let is_partial = |up: usize| up >= health.majority && up < evidence.facts.nodes.len();
-    let lasting = health.changes.iter().zip(ends).filter(|((_, up), _)| is_partial(*up));
-    lasting.map(|((from_ns, _), to_ns)| *from_ns..to_ns).collect()
+    let partial = evidence.facts.majority()..evidence.facts.nodes.len();
+    Health::of(evidence).times_with(&partial, evidence.last_ns)
+}
+
+/// While no majority was up.
+pub(super) fn without_majority(evidence: &Evidence) -> Vec<Range<u64>> {
+    Health::of(evidence).times_with(&(0..evidence.facts.majority()), u64::MAX)
 }
 
 /// How many nodes were up and there for the others, after each change.
@@ -192,6 +190,13 @@ impl Health {
             changes.push((at_ns, up.iter().filter(|node| !is_held(**node)).count()));
         }
         Self { changes, majority: evidence.facts.majority() }
+    }
+
+    /// While so many were up; the last state lasts until `end_ns`.
+    fn times_with(&self, nodes: &Range<usize>, end_ns: u64) -> Vec<Range<u64>> {
+        let ends = self.changes.iter().skip(1).map(|(at_ns, _)| *at_ns).chain([end_ns]);
+        let lasting = self.changes.iter().zip(ends).filter(|((_, up), _)| nodes.contains(up));
+        lasting.map(|((from_ns, _), to_ns)| *from_ns..to_ns).collect()
     }
 
     /// The first moment, from `from_ns` on, at which a majority was up.

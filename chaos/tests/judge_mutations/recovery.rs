@@ -42,7 +42,7 @@ fn v14_service_that_was_back_and_went_away_again() {
     }
     let verdict = judged(&run);
     let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
-    assert!(shown.any(|shown| shown.text.contains("after service was back")), "{}", summary(&verdict));
+    assert!(shown.any(|shown| shown.text.contains("beside a healthy majority")), "{}", summary(&verdict));
 }
 
 fn answer_late_after_the_last_kill(run: &mut Run) {

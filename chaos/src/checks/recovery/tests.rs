@@ -77,7 +77,8 @@ const LONG_MS: u64 = 8_000;
 
 /// Its disk is full after a second, and it ends after four. From two seconds on nothing is answered for `pause_ms`.
 fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
-    let mut evidence = killed(LONG_MS, move |sent_ms| if sent_ms <= 2_000 { sent_ms } else { sent_ms.max(2_000 + pause_ms) });
+    let mut evidence =
+        killed(LONG_MS, move |sent_ms| if sent_ms < 2_000 { sent_ms + 5 } else { (sent_ms + 5).max(2_000 + pause_ms) });
     evidence.faults.iter_mut().for_each(|event| event.kind = "fill-disk-leader".into());
     evidence.faults[2].at_ns = 4_000 * MS;
     evidence
@@ -116,31 +117,44 @@ fn service_that_was_back_does_not_go_away_again() {
 }
 
 #[test]
-fn a_pause_counts_from_when_a_buyer_came() {
-    let nobody_until = |until_ms: u64| {
+fn a_pause_counts_from_when_somebody_wanted_to_write() {
+    let until = |until_ms: u64, alter: fn(&mut Moment)| {
         let mut evidence = relapses(2_000);
-        evidence.moments.retain(|call| !(3_000 * MS..until_ms * MS).contains(&call.invoked_ns));
+        evidence.moments.iter_mut().filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns)).for_each(alter);
         judged(&evidence)
     };
-    assert_eq!([4_490, 4_500].map(nobody_until), [(2, 1, 0), (2, 0, 0)]);
+    let reads = |call: &mut Moment| call.asked = crate::evidence::Asked::Read;
+    assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
+    assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
+    assert_eq!(until(4_500, |call| call.asked = crate::evidence::Asked::Payment), (2, 1, 0));
+    assert_eq!(until(4_500, |call| call.invoked_ns = 4_500 * MS), (2, 0, 1), "the tool itself was late");
 }
 
 #[test]
-fn a_pause_is_not_held_against_the_fault_before_from_when_another_is_fired() {
-    let fired_at = |at_ms| judged(&with_event(relapses(2_000), (2, FaultStage::Injected, "crash-leader"), at_ms)).1;
-    assert_eq!([3_500, 3_501].map(fired_at), [0, 1]);
+fn a_fault_starts_the_bound_anew_also_if_it_does_not_land() {
+    let fired_at = |at_ms| told(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
+    let of = |fault| [format!("fault {fault}: beside a healthy majority no write succeeded for 501 ms, the bound is 500 ms")];
+    assert!(fired_at(3_500).is_empty());
+    assert_eq!([fired_at(3_501), fired_at(3_499)], [of(1), of(2)]);
 }
 
 #[test]
-fn nothing_need_be_written_until_the_disks_have_room_again() {
-    let room_at = |kind: &str, at_ms| {
-        let mut evidence = with_event(relapses(2_000), (1, FaultStage::Healed, kind), at_ms);
-        evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
+fn nothing_need_be_written_while_the_majority_is_gone_again() {
+    let back_at = |at_ms: u64| {
+        let mut evidence = relapses(2_000);
+        let steps = [(3_000, ProcessStep::Exited { code: None, signal: Some(9) }), (at_ms, ProcessStep::Ready)];
+        evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent { at_ns: at_ms * MS, node: 2, step }));
         judged(&evidence).1
     };
-    assert_eq!([room_at("low-disk-all", 4_490), room_at("low-disk-all", 4_500), room_at("low-disk-leader", 4_500)], [1, 0, 1]);
-    let later = with_event(relapses(2_000), (2, FaultStage::Injected, "low-disk-all"), 6_000);
-    assert_eq!(judged(&with_event(later, (2, FaultStage::Healed, "low-disk-all"), 7_000)).1, 1, "they were low only later");
+    assert_eq!([4_499, 4_500].map(back_at), [1, 0]);
+}
+
+#[test]
+fn nothing_need_be_written_while_no_disk_has_room() {
+    let low = |kind| with_event(relapses(2_000), (2, FaultStage::Injected, kind), 2_900);
+    let until = |kind, at_ms| judged(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
+    assert_eq!([until("low-disk-all", 4_499), until("low-disk-all", 4_500), until("low-disk-leader", 4_500)], [1, 0, 1]);
+    assert_eq!(judged(&low("low-disk-all")).1, 0, "the run was stopped before they had room");
 }
 
 #[test]
@@ -219,7 +233,7 @@ fn a_write_counts_from_when_a_majority_is_healthy() {
     let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
     let mut evidence = killed(LONG_MS, at_that_moment);
     evidence.processes[2].at_ns = 1_200 * MS;
-    assert_eq!(told(&evidence), ["fault 1: after service was back no write succeeded for 600 ms, the bound is 500 ms"]);
+    assert_eq!(told(&evidence), ["fault 1: beside a healthy majority no write succeeded for 600 ms, the bound is 500 ms"]);
 }
 
 #[test]
