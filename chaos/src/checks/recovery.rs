@@ -1,5 +1,5 @@
 //! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
-//! Nor do they stop later for longer than the first ([`super::pauses`]).
+//! Nor do they stop later for longer than the first (`pauses.rs`).
 //!
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
