@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use super::Evidence;
 use super::timeline::{Acknowledged, MS, Window, arrivals_end, without_majority};
+use crate::evidence::Moment;
 use crate::history::{FaultEvent, FaultStage, Purpose};
 use crate::scenario::FaultKind;
 
@@ -22,7 +23,8 @@ pub(super) fn too_long(
     let excused = [recovering, without_majority(evidence), without_room(evidence)].concat();
     let fired = injected(evidence).map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> = fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
-    let end_ns = arrivals_end(evidence);
+    // A fault that lay in wait is watched until it is met, also behind the last arrival: payments still come then.
+    let end_ns = windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
     let stretches = between(edges.range(..end_ns).copied().chain([end_ns]));
     let is_long =
         |time: &Range<u64>| time.end.saturating_sub(time.start) > evidence.facts.bounds.first_success_ms.saturating_mul(MS);
@@ -57,9 +59,12 @@ fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Ran
     times.clone().zip(times.skip(1)).map(|(from, until)| from..until)
 }
 
-/// Of a pause, the part from when somebody wanted to write.
+/// Of a pause, the part from when somebody wanted to write; behind the last arrival, for as long as somebody waited for an answer.
 fn felt(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
     let writes = evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
-    let wanted_ns = writes.filter(|call| call.ended_ns > pause.start).map(|call| call.intended_ns).min()?;
-    Some(wanted_ns.max(pause.start)..pause.end)
+    let writes = writes.filter(|call| call.ended_ns > pause.start);
+    let wanted_ns = writes.clone().map(|call| call.intended_ns).min()?.max(pause.start);
+    let go_on =
+        |until_ns: u64, call: &Moment| if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns };
+    Some(wanted_ns..writes.fold(arrivals_end(evidence).max(wanted_ns), go_on).min(pause.end))
 }

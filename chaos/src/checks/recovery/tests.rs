@@ -101,6 +101,33 @@ fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
     assert_eq!(judged(&beside).1, 0, "the pause is another fault's");
 }
 
+#[test]
+fn a_node_that_hangs_on_a_full_disk_is_watched_behind_the_last_arrival() {
+    let violations = |pause_ms| {
+        let mut evidence = hangs_on_a_full_disk(pause_ms);
+        let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
+        behind.for_each(|call| call.asked = crate::evidence::Asked::Payment);
+        judged(&evidence).1
+    };
+    assert_eq!([500, 501].map(violations), [0, 1]);
+}
+
+#[test]
+fn behind_the_last_arrival_a_pause_lasts_as_long_as_somebody_waits() {
+    let refused = |times_ms: &[(u64, u64)]| {
+        let mut evidence = hangs_on_a_full_disk(0);
+        evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
+        let payment = |(sent_ms, ended_ms): &(u64, u64)| Moment {
+            asked: crate::evidence::Asked::Payment,
+            ended: crate::evidence::Ended::NotDone,
+            ..Moment::of(&call(999, *sent_ms, *ended_ms))
+        };
+        evidence.moments.extend(times_ms.iter().map(payment));
+        judged(&evidence).1
+    };
+    assert_eq!([2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])), [1, 0]);
+}
+
 /// Service is back at once, and for two seconds. From 3 s on nothing is answered for `pause_ms`.
 fn relapses(pause_ms: u64) -> Evidence {
     killed(LONG_MS, move |sent_ms| if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) })
