@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 use super::idempotence::NaturalId;
 use super::timeline::{self, Acknowledged, MS};
-use super::{Case, Evidence, Finding, Replay, Violation, recovery};
+use super::{Case, Evidence, Finding, Replay, Violation, lateness};
 use crate::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
 use crate::hash::Map;
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
@@ -326,7 +326,7 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
                 continue;
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
-            match recovery::tool_was_late(evidence, judged.clone()) {
+            match lateness::tool_was_late(evidence, judged.clone()) {
                 Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
                 None => {
                     finding.violated(&tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect::<Vec<_>>(), None, || why)

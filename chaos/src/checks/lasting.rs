@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use super::timeline::{Acknowledged, MS, arrivals_end};
-use super::{Evidence, Finding, recovery};
+use super::{Evidence, Finding, lateness, recovery};
 use crate::evidence::{Asked, Known, Moment};
 use crate::hash::Map;
 use crate::history::{FaultStage, Purpose};
@@ -62,7 +62,7 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     let (now, then) = (after.share() * 100.0, before.share() * 100.0);
     let why =
         format!("{now:.1} % of the {what} were answered in time some time after the last fault, {then:.1} % before the first");
-    match recovery::tool_was_late(evidence, window) {
+    match lateness::tool_was_late(evidence, window) {
         Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
         None => finding.violated(&after.late, None, || why),
     }

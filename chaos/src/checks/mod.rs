@@ -19,6 +19,7 @@ pub mod growth;
 pub mod idempotence;
 pub mod issued_or_refunded;
 pub mod lasting;
+mod lateness;
 mod lists;
 pub mod lost_disks;
 pub mod lots;

@@ -5,14 +5,15 @@
 //! (the phase of the faults, behind the time in which the queues fill up) is held against the best that the same run showed in any
 //! stretch of its arrivals that is as long as the warm-up: a few seconds may be a queue that runs empty, between two flushes. Much of
 //! any such stretch is an overload already, so the peak is no less than what the cluster served before the arrivals, to buyers who
-//! waited for each other. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the run inconclusive.
+//! waited for each other. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the run inconclusive,
+//! if the time that was lost so can explain what is missing.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::recovery::tool_was_late;
+use super::lateness::{share_on_time, tool_was_late};
 use super::shedding::payments_are_let_in;
 use super::timeline::MS;
 use super::{Evidence, Finding};
@@ -84,7 +85,9 @@ fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
     let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
     if surge_per_s < share * peak_per_s {
         let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered, at the run's best {peak_per_s}");
-        match tool_was_late(evidence, surge) {
+        let counted = counted(&surge);
+        let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
+        match tool_was_late(evidence, counted).filter(|_| is_explained) {
             Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
             None => finding.violated(&[], None, || why),
         }
@@ -127,6 +130,7 @@ fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
 mod tests {
     use super::*;
     use crate::evidence::Ended;
+    use crate::history::MachineSync;
 
     const S: u64 = 1_000 * MS;
 
@@ -204,14 +208,38 @@ mod tests {
         assert_eq!(judged(&run(catches_up)), (0, vec![]));
     }
 
-    #[test]
-    fn a_surge_in_which_the_tool_itself_was_slow_or_nothing_was_turned_away_shows_nothing() {
-        let falls = |second| if second < 12 { 100 } else { 49 };
-        let mut evidence = run(falls);
-        let late = evidence.moments.iter_mut().find(|call| call.invoked_ns > 20 * S).unwrap();
-        late.invoked_ns += S;
+    /// Violations, and whether it was excused, of a run that issues half of the 90 a second that are asked for in the 15 s that count.
+    fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
+        let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
+        alter(&mut evidence);
         let (violations, unsure) = judged(&evidence);
-        assert!(violations == 0 && unsure[0].contains("the tool itself"), "{unsure:?}");
+        (violations, unsure.iter().any(|why| why.contains("; but ")))
+    }
+
+    #[test]
+    fn a_tool_that_was_late_excuses_no_more_than_the_share_of_its_calls_that_were() {
+        let late = |seconds: Range<u64>| {
+            of_half(|evidence| {
+                let calls = evidence.moments.iter_mut().filter(|call| seconds.contains(&(call.intended_ns / S)));
+                calls.for_each(|call| call.invoked_ns += S);
+            })
+        };
+        assert_eq!([late(20..27), late(20..28)], [(1, false), (0, true)]);
+        assert_eq!(of_half(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)), (0, true), "it sent nothing");
+    }
+
+    #[test]
+    fn slow_syncs_of_the_machine_excuse_no_more_than_the_time_that_they_took_of_the_surge() {
+        let syncs = |times_ms: &[(u64, u64)]| {
+            let sync = |(at_ms, took_ms): &(u64, u64)| MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS };
+            of_half(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
+        };
+        assert_eq!([7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])), [(1, false), (0, true)]);
+        assert_eq!([26_501, 26_500].map(|at_ms| syncs(&[(10_000, 9_000), (at_ms, 9_000)])), [(1, false), (0, true)]);
+    }
+
+    #[test]
+    fn a_surge_in_which_nothing_was_turned_away_shows_nothing() {
         let mut evidence = run(|_| 100);
         evidence.moments.retain(|call| call.known != Known::Shed);
         assert_eq!(judged(&evidence), (0, vec!["no order was turned away: there was no overload".to_owned()]));

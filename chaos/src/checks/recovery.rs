@@ -6,12 +6,12 @@
 
 use std::ops::Range;
 
+use super::lateness::tool_was_late;
 use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows};
 use super::{Evidence, Finding, pauses};
 use crate::evidence::Moment;
 use crate::figures::percentile;
 use crate::history::{Bounds, FaultStage, Purpose};
-use crate::limits;
 use crate::scenario::{FaultKind, Hurt};
 
 /// Width of a latency window.
@@ -91,26 +91,6 @@ fn late(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding:
         Some(excuse) => finding.unsure(format!("fault {fault}: {why}; but {excuse}")),
         None => finding.violated(&[], None, || format!("fault {fault}: {why}")),
     }
-}
-
-/// Why what was seen in `window` may be the tool's doing, or the machine's. Of calls that go out one by one the first send waits for nothing but the
-/// tool; what goes through a stream waits for that, and a repetition for what was before it. (To wait for a place on a connection is no
-/// excuse: the places are taken by calls that the node has not answered.)
-pub(super) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {
-    let calls = || evidence.moments.iter();
-    if !calls().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {
-        return Some("no write was sent in that time".into());
-    }
-    let firsts = calls().filter(|call| call.purpose == Purpose::Traffic && !call.in_batch);
-    let in_window = firsts.filter(|call| call.invoked_ns >= window.start && call.intended_ns < window.end);
-    let lag_ms = in_window.map(|call| call.invoked_ns.saturating_sub(call.intended_ns)).max().unwrap_or(0) / MS;
-    if u128::from(lag_ms) > limits::SEND_LAG_MAX.as_millis() {
-        return Some(format!("the tool itself sent up to {lag_ms} ms too late"));
-    }
-    let in_window = evidence.machine_syncs.iter().filter(|sync| sync.at_ns < window.end && sync.end_ns() > window.start);
-    let sync_ms = in_window.map(|sync| sync.took_ns).max().unwrap_or(0) / MS;
-    (u128::from(sync_ms) > limits::MACHINE_SYNC_MAX.as_millis())
-        .then(|| format!("the machine's own disk took {sync_ms} ms to sync {} bytes", limits::MACHINE_SYNC_BYTES))
 }
 
 /// What counts as back at the baseline. `None`: there were no faults, or too few writes before them.
