@@ -189,9 +189,7 @@ impl Worker {
         #[cfg(feature = "planted-bugs")]
         self.generation.put(keys::META, encode_meta(&self.meta)).map_err(rocks("write the ledger"))?;
         let checkpoint = Checkpoint::new(&self.generation).map_err(rocks("checkpoint the ledger"))?;
-        // Planted bug 14: what is in memory stays there, and the write-ahead log of it is not synced.
-        let log_bytes_unflushed = if planted::is(14) { u64::MAX } else { 0 };
-        checkpoint.create_checkpoint_with_log_size(dir, log_bytes_unflushed).map_err(rocks("checkpoint the ledger"))?;
+        checkpoint.create_checkpoint(dir).map_err(rocks("checkpoint the ledger"))?;
         Ok(self.meta.clone())
     }
 

@@ -224,13 +224,9 @@ impl Snapshots {
         for name in names_in(building)? {
             let path = building.join(&name);
             files.push(describe(&path, &name)?);
-            if !planted::is(14) {
-                File::open(&path).and_then(|file| file.sync_all()).map_err(io("sync a snapshot's file"))?;
-            }
+            File::open(&path).and_then(|file| file.sync_all()).map_err(io("sync a snapshot's file"))?;
         }
-        if !planted::is(14) {
-            sync_dir(building)?;
-        }
+        sync_dir(building)?;
         crash_point::reach("snapshot.build.before_manifest");
         let manifest = SnapshotManifest { format_version: FORMAT_VERSION, meta: Some(meta_to_proto(&meta)), files };
         write_manifest(building, &manifest)?;
@@ -285,6 +281,10 @@ impl Snapshots {
 }
 
 fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
+    // Planted bug 14. It is the one file of a snapshot that RocksDB does not sync by itself.
+    if planted::is(14) {
+        return fs::write(dir.join(MANIFEST), manifest.encode_to_vec()).map_err(io("write a file"));
+    }
     replace_file(dir, MANIFEST, &manifest.encode_to_vec(), || ())
 }
 
