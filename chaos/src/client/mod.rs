@@ -44,6 +44,8 @@ pub use webhook::{Gateway, GatewaySecrets};
 const NEVER_LEFT: &str = "CONNECTION_FULL";
 /// Why a call was not done at whose address nobody listened.
 const NOBODY_LISTENS: &str = "CONNECTION_REFUSED";
+/// What a node that is cut off tells its callers, so that they go elsewhere (`issuance.proto`).
+const NO_LEADER: &str = "NO_LEADER";
 
 /// One node's addresses, `host:port` each.
 #[derive(Debug, Clone)]
@@ -93,11 +95,13 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// The connection was refused, or the stream to the node is down. (One that is full looks the same.)
+    /// The node is down or cut off: it refused the connection, knows no leader, or has no stream. (One that is full looks the same.)
     #[must_use]
-    pub fn found_nobody(&self) -> bool {
+    pub fn found_node_away(&self) -> bool {
         match self {
-            Self::Sent(_, outcome) => matches!(outcome, Outcome::NotDone { reason } if **reason == *NOBODY_LISTENS),
+            Self::Sent(_, outcome) => {
+                matches!(outcome, Outcome::NotDone { reason } if [NOBODY_LISTENS, NO_LEADER].contains(&&**reason))
+            }
             Self::NotSent => true,
         }
     }

@@ -148,9 +148,9 @@ impl Pause {
         Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, passed: 0 }
     }
 
-    /// Until the next node is called. One that is down says nothing of the others: no long pause is made for a minority of such.
+    /// Until the next node is called. One that is down or cut off says nothing of the others: no long pause is made for a minority of such.
     pub(crate) fn after(&mut self, answer: &Answer) -> Duration {
-        if answer.found_nobody() && self.next >= LONG_PAUSE && self.passed < self.minority {
+        if answer.found_node_away() && self.next >= LONG_PAUSE && self.passed < self.minority {
             self.passed += 1;
             return Duration::ZERO;
         }
@@ -184,10 +184,11 @@ mod tests {
         assert_eq!(pauses(3, &not_done("OVERLOADED")), [150, 300, 600, 1_200, 1_500, 1_500, 1_500, 1_500]);
     }
 
-    /// `power-cut`, seeds 21 and 31: buyers met the last node to come back, and slept while two served.
+    /// `power-cut`, seeds 21 and 31: buyers met the last node to come back, and slept while two served. `isolate-leader-one-way`, seed 6:
+    /// they met the old leader.
     #[test]
-    fn no_long_pause_is_made_for_a_minority_that_is_down() {
-        for down in [not_done("CONNECTION_REFUSED"), Answer::NotSent] {
+    fn no_long_pause_is_made_for_a_minority_that_is_down_or_cut_off() {
+        for down in [not_done("CONNECTION_REFUSED"), not_done("NO_LEADER"), Answer::NotSent] {
             assert_eq!(pauses(3, &down), [150, 300, 0, 600, 0, 1_200, 0, 1_500]);
             assert_eq!(pauses(5, &down), [150, 300, 0, 0, 600, 0, 0, 1_200]);
         }
