@@ -218,11 +218,9 @@ pub const REFUSED_BODIES_MAX: usize = 4_096;
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
 /// The least that this comes down to while answers are slow (`transport::order_limit`): enough to share a log entry and its sync.
 pub const NEW_ORDER_CALLS_MIN: usize = 64;
-/// How long a new order may take before fewer than `NEW_ORDER_CALLS_MAX` are let in. With fewer it is longer: 400 ms with the 150 or so
-/// of a node of `overload-3x` (with 250 ms its entries were smaller, and it issued an eighth less).
-pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(200);
-/// The same, however few: the slowest take two or three times that, which payments beside them can afford (`WEBHOOK_ANSWER_WITHIN`).
-pub const NEW_ORDER_ANSWER_TARGET_MAX: Duration = Duration::from_millis(500);
+/// How long a new order may take before fewer are let in: the slowest take two or three times that, which payments beside them can
+/// afford (`WEBHOOK_ANSWER_WITHIN`). With 250 ms entries were smaller, and the nodes of `overload-3x` issued an eighth less.
+pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(400);
 /// The same, however short its deadline: no caller's hurry is to keep the others out.
 pub const NEW_ORDER_ANSWER_TARGET_MIN: Duration = Duration::from_millis(100);
 /// Threads that read the ledger for calls. A point read takes microseconds; two keep one slow read from blocking all.

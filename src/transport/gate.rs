@@ -372,7 +372,7 @@ mod tests {
         let orders = |count| (0..count).map(|_| comes_in(&gate, PLACE_ORDER)).collect::<Vec<_>>();
         let given_up = orders(limits::NEW_ORDER_CALLS_MAX);
         // Nothing here depends on how much longer it takes.
-        std::thread::sleep(3 * limits::NEW_ORDER_ANSWER_TARGET);
+        std::thread::sleep(2 * limits::NEW_ORDER_ANSWER_TARGET);
         drop(given_up);
         let _half = orders(limits::NEW_ORDER_CALLS_MAX / 2);
         assert_eq!(refusal(&gate, PLACE_ORDER).code(), Code::ResourceExhausted);

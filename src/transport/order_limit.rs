@@ -3,10 +3,6 @@
 //! By Little's law each one beyond those only makes all wait longer, their payments too, which share log entries with them. No fixed
 //! number fits every machine, so it follows the answers: one that is quicker than the target raises it, a slower one lowers it, each by
 //! half an order at most. Those who waited through an election thus halve it at worst, and as many quick answers take that back.
-//!
-//! All nodes wait for one log, and a follower's answers take a hop longer than the leader's. Held to one target, followers would give
-//! up their places to the leader, which has the least time for callers. So the target is longer for who has fewer places: flow-based
-//! scaling, of Kumar et al., *Swift: Delay is Simple and Effective for Congestion Control in the Datacenter*, 2020, section 3.5.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -31,16 +27,10 @@ impl OrderLimit {
         self.0.load(Relaxed) / PARTS
     }
 
-    /// Of patient callers: twice as long for a quarter of the places.
-    fn target(&self) -> Duration {
-        let times = (limits::NEW_ORDER_CALLS_MAX as f64 / self.get() as f64).sqrt();
-        limits::NEW_ORDER_ANSWER_TARGET.mul_f64(times).min(limits::NEW_ORDER_ANSWER_TARGET_MAX)
-    }
-
     /// An order has had its answer, or was given up. One that takes half of its caller's `deadline` is slow, too: else all would wait
     /// for just too long. One that was not served shows no room, however soon it ended.
     pub(super) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
-        let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, self.target());
+        let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
         let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
         let (least, most) = (limits::NEW_ORDER_CALLS_MIN * PARTS, limits::NEW_ORDER_CALLS_MAX * PARTS);
@@ -67,27 +57,14 @@ mod tests {
     fn it_settles_at_what_is_answered_in_time_and_follows_a_node_that_changes() {
         let limit = OrderLimit::default();
         for (each_us, deadline, expected) in [
-            (1_000, PATIENT, 288),
+            (1_000, PATIENT, 400),
             (100_000, PATIENT, limits::NEW_ORDER_CALLS_MIN),
-            (2_667, PATIENT, 150),
-            (7_000, PATIENT, 71),
+            (2_000, PATIENT, 200),
             (100, PATIENT, limits::NEW_ORDER_CALLS_MAX),
             (1_000, Duration::from_millis(200), 100),
         ] {
             assert!(settled(&limit, each_us, deadline).abs_diff(expected) <= 2, "{each_us} µs: {}", limit.get());
         }
-    }
-
-    #[test]
-    fn a_follower_whose_answers_take_a_hop_longer_keeps_a_share_of_the_places() {
-        let (leader, follower) = (OrderLimit::default(), OrderLimit::default());
-        for _ in 0..1_000 {
-            let in_the_log = Duration::from_millis((leader.get() + follower.get()) as u64);
-            for (limit, hop) in [(&leader, Duration::ZERO), (&follower, Duration::from_millis(100))] {
-                (0..limit.get()).for_each(|_| limit.ended(in_the_log + hop, PATIENT, true));
-            }
-        }
-        assert!(2 * follower.get() > leader.get(), "{} beside {}", follower.get(), leader.get());
     }
 
     #[test]
