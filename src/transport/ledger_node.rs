@@ -38,6 +38,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
+    /// See [`Node::leads`].
+    fn leads(&self) -> bool {
+        true
+    }
+
     /// Counts a call that was turned away before it was submitted.
     fn shed(&self, _class: Class) {}
 
@@ -78,6 +83,10 @@ where
 
     async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
         Self::read(self, consistency, within).await
+    }
+
+    fn leads(&self) -> bool {
+        Self::leads(self)
     }
 
     fn shed(&self, class: Class) {
