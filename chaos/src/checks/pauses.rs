@@ -41,7 +41,7 @@ fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
 }
 
 /// While no disk has room, new orders are refused by right.
-fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
+pub(super) fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
     let until_healed = |fired: &FaultEvent| {
         let healed = evidence.faults.iter().filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
         fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)

@@ -4,12 +4,13 @@
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::lateness::tool_was_late;
 use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows};
 use super::{Evidence, Finding, pauses};
-use crate::evidence::Moment;
+use crate::evidence::{Known, Moment};
 use crate::figures::percentile;
 use crate::history::{Bounds, FaultStage, Purpose};
 use crate::scenario::{FaultKind, Hurt};
@@ -110,12 +111,21 @@ fn quick(baseline_ns: u64, bounds: &Bounds) -> u64 {
     ((baseline_ns as f64 * bounds.p99_factor) as u64).max(bounds.p99_floor_ms.saturating_mul(MS))
 }
 
-/// Whether the writes that were sent after the fault fired were quick again within the bound. `None`: the rate is too low to say,
-/// or nothing succeeded, which [`first_success`] says.
+/// Whether the writes that were sent after the fault fired were quick again within the bound. `None`: the rate is too low to say.
 fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
     let seconds = (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
-    seconds.filter_map(|start_ns| is_quick(evidence, writes, fired_ns, start_ns, quick_ns)).max()
+    let at_best = seconds.filter_map(|start_ns| is_quick(evidence, writes, fired_ns, start_ns, quick_ns)).max();
+    at_best.or_else(|| was_in_demand(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false))
+}
+
+/// Buyers sent twice the new writes that a percentile needs, and had a right to them: if answers are too few then, it is not for lack of calls.
+fn was_in_demand(evidence: &Evidence, during: &Range<u64>) -> bool {
+    let is_new = |call: &&Moment| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
+    let without_room = pauses::without_room(evidence);
+    let had_a_right = |call: &&Moment| !without_room.iter().any(|time| time.contains(&call.invoked_ns));
+    let sent = evidence.moments.iter().filter(is_new).filter(had_a_right).count() as u64;
+    sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
 
 /// Of the second from `start_ns` on, by what was answered in it and by what was sent in it: who is kept waiting is among no answers
@@ -171,18 +181,21 @@ fn p99(mut latencies_ns: Vec<u64>) -> Option<u64> {
     percentile(&latencies_ns, 99)
 }
 
-/// After the heal, the cluster takes writes.
+/// After the heal, every node takes writes.
 fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
     let fresh: Vec<&Moment> = evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
     finding.checked += fresh.len() as u64;
-    if fresh.is_empty() || evidence.fresh_write_ns.is_some() {
-        return;
+    for node in fresh.iter().map(|call| call.node).collect::<BTreeSet<_>>() {
+        let there = fresh.iter().filter(|call| call.node == node);
+        if there.clone().any(|call| matches!(call.known, Known::Executed | Known::Replayed | Known::RefusedThere)) {
+            continue;
+        }
+        if evidence.history_is_cut {
+            return finding.unsure("the history ends before a fresh write was answered");
+        }
+        let ops: Vec<u64> = there.map(|call| call.op.into()).collect();
+        finding.violated(&ops, None, || format!("node {node}: no fresh write succeeded after the heal"));
     }
-    if evidence.history_is_cut {
-        return finding.unsure("the history ends before a fresh write was answered");
-    }
-    let ops: Vec<u64> = fresh.iter().map(|call| call.op.into()).collect();
-    finding.violated(&ops, None, || "no fresh write succeeded after the heal".into());
 }
 
 #[cfg(test)]

@@ -85,7 +85,8 @@ fn question(request: &Request) -> Option<Request> {
     }
 }
 
-/// New orders, placed and paid through every node in turn.
+/// New orders, placed through every node in turn, and paid. Each node must take its own: buyers who go on to the next would hide one
+/// that never serves again.
 pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<()> {
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
@@ -98,7 +99,8 @@ pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u
             first_node: number as usize,
             way: Way::Unary { deadline_on_wire: false },
         };
-        match market.until_known(place).await? {
+        let placed = tokio::time::timeout(scenario.bounds.known.get(), market.until_known_there(place)).await;
+        match placed.unwrap_or(Ok(None))? {
             Some(Outcome::Written(_)) => {}
             // A series that is sold out refuses, also when all is well.
             Some(Outcome::Refused { .. }) => continue,

@@ -31,7 +31,17 @@ impl Market {
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_known(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
-        self.until(wish, |outcome| !matches!(outcome, Outcome::Unknown { .. } | Outcome::NotDone { .. })).await
+        self.until(wish, self.client.node_ids().collect(), is_known).await
+    }
+
+    /// As [`Self::until_known`], but every attempt goes to the first node: no other is to make up for it.
+    ///
+    /// # Errors
+    /// The history can no longer be written.
+    pub async fn until_known_there(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
+        let nodes: Vec<u16> = self.client.node_ids().collect();
+        let first = nodes[wish.first_node % nodes.len()];
+        self.until(wish, vec![first], is_known).await
     }
 
     /// As [`Self::until_known`], for who takes *not done* for the last word.
@@ -39,11 +49,15 @@ impl Market {
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_told(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
-        self.until(wish, |outcome| !matches!(outcome, Outcome::Unknown { .. })).await
+        self.until(wish, self.client.node_ids().collect(), |outcome| !matches!(outcome, Outcome::Unknown { .. })).await
     }
 
-    async fn until(&self, wish: Wish, is_last: impl Fn(&Outcome) -> bool) -> Result<Option<Outcome>, HistoryClosed> {
-        let nodes: Vec<u16> = self.client.node_ids().collect();
+    async fn until(
+        &self,
+        wish: Wish,
+        nodes: Vec<u16>,
+        is_last: fn(&Outcome) -> bool,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let mut pause = Pause::new(&self.clients, nodes.len(), wish.session);
         let mut open = Open::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
@@ -74,6 +88,10 @@ impl Market {
         }
         Ok(None)
     }
+}
+
+const fn is_known(outcome: &Outcome) -> bool {
+    !matches!(outcome, Outcome::Unknown { .. } | Outcome::NotDone { .. })
 }
 
 /// Of an ordinary request; what was sent on purpose stays what it was.
@@ -203,6 +221,13 @@ mod tests {
         let Recorded { invokes: calls, .. } = recorded.read(market).await;
         assert_eq!(calls.iter().map(|call| call.intended_ns).collect::<Vec<_>>(), [123; 4]);
         assert!(calls.is_sorted_by(|a, b| a.at_ns < b.at_ns), "they were sent one after the other");
+    }
+
+    #[tokio::test]
+    async fn who_wants_an_answer_of_one_node_asks_no_other() {
+        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 3);
+        assert_eq!(market.until_known_there(Wish { first_node: 4, ..a_wish(1) }).await, Ok(None));
+        assert_eq!(recorded.read(market).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(), [2; 3]);
     }
 
     #[tokio::test]

@@ -190,8 +190,23 @@ fn the_first_write_after_a_fault_succeeds_within_its_bound() {
     let first_at = |first_ms: u64| judged(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
     assert_eq!(first_at(1_500), (2, 0, 0));
     assert_eq!(first_at(1_501), (2, 1, 0));
-    // Nothing is ever answered: how quick it would have been, nobody can say.
-    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (1, 1, 1));
+    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "never, and so not quick either");
+}
+
+#[test]
+fn a_trickle_of_answers_is_no_recovery_unless_calls_were_a_trickle_too() {
+    let trickle = || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
+    assert_eq!(told(&trickle()), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
+    // The two seconds that count begin with the kill, and ask for eighty calls.
+    let others_from = |from_ms: u64, alter: fn(&mut Moment)| {
+        let mut evidence = trickle();
+        evidence.moments.iter_mut().filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns)).for_each(alter);
+        judged(&evidence)
+    };
+    let repeats = |call: &mut Moment| call.purpose = Purpose::Retry;
+    assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
+    assert_eq!(others_from(1_790, |call| call.asked = crate::evidence::Asked::Read), (1, 0, 1));
+    assert_eq!(judged(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
 }
 
 #[test]
@@ -284,17 +299,16 @@ fn the_baseline_is_of_what_was_answered_before_the_fault() {
 #[test]
 fn what_is_late_is_told_in_milliseconds() {
     assert_eq!(told(&killed(LONG_MS, |sent_ms| sent_ms + 300)), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
-    let late = killed(LONG_MS, |sent_ms| 1_600.max(sent_ms + 5));
-    assert_eq!(told(&late), ["fault 1: the first write succeeded after 600 ms, the bound is 500 ms"]);
+    assert_eq!(told(&first_write_is_late()), ["fault 1: the first write succeeded after 600 ms, the bound is 500 ms"]);
 }
 
 #[test]
 fn where_the_tool_sent_reads_alone_no_write_was_late() {
-    let mut evidence = killed(LONG_MS, |_| u64::MAX);
+    let mut evidence = first_write_is_late();
     for call in evidence.moments.iter_mut().filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns)) {
         call.asked = crate::evidence::Asked::Read;
     }
-    assert_eq!(judged(&evidence), (1, 0, 2));
+    assert_eq!(judged(&evidence), (2, 0, 1));
 }
 
 #[test]
@@ -323,10 +337,15 @@ fn where_a_majority_is_never_healthy_again_nothing_is_known() {
     assert_eq!((checked, violations, unsure), (0, 0, 3), "and neither bound could be broken");
 }
 
+/// By a tenth of a second; the next second is quick.
+fn first_write_is_late() -> Evidence {
+    killed(LONG_MS, |sent_ms| 1_600.max(sent_ms + 5))
+}
+
 #[test]
 fn what_the_tool_sent_too_late_is_its_own() {
     let late = |late_ms: u64| {
-        let mut evidence = killed(LONG_MS, |_| u64::MAX);
+        let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
         call.intended_ns = call.invoked_ns - late_ms * MS;
         judged(&evidence).1
@@ -334,7 +353,7 @@ fn what_the_tool_sent_too_late_is_its_own() {
     assert_eq!((late(200), late(201)), (1, 0));
     // Of streams and repetitions, the wait is not the tool's.
     for alter in [|call: &mut Moment| call.in_batch = true, |call: &mut Moment| call.purpose = Purpose::Retry] {
-        let mut evidence = killed(LONG_MS, |_| u64::MAX);
+        let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
         alter(call);
@@ -342,7 +361,7 @@ fn what_the_tool_sent_too_late_is_its_own() {
     }
     // What was sent before the fault, or wanted only after the bound, excuses nothing.
     for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
-        let mut evidence = killed(LONG_MS, |_| u64::MAX);
+        let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
         assert_eq!(judged(&evidence).1, violations, "{sent_ms}");
@@ -350,16 +369,19 @@ fn what_the_tool_sent_too_late_is_its_own() {
 }
 
 #[test]
-fn a_fresh_write_succeeds_after_the_heal_or_the_history_is_cut() {
-    let fresh = |fresh_write_ns, history_is_cut| {
-        let mut call = call(7, 10, u64::MAX);
-        call.invoke.purpose = Purpose::FreshWrite;
-        let moments = vec![Moment::of(&call)];
+fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
+    let fresh = |calls: &[(u16, Known)], history_is_cut| {
+        let of = |&(node, known)| Moment { node, known, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
         let mut finding = Finding::new("V14", "");
-        fresh_writes(&Evidence { moments, fresh_write_ns, history_is_cut, ..Evidence::default() }, &mut finding);
+        fresh_writes(
+            &Evidence { moments: calls.iter().map(of).collect(), history_is_cut, ..Evidence::default() },
+            &mut finding,
+        );
         (finding.checked, finding.violations, finding.inconclusive.len())
     };
-    assert_eq!((fresh(Some(20), false), fresh(None, false), fresh(None, true)), ((1, 0, 0), (1, 1, 0), (1, 0, 1)));
+    let all = [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
+    let but_one = [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone)];
+    assert_eq!([fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)], [(4, 0, 0), (3, 1, 0), (3, 0, 1)]);
     let mut none = Finding::new("V14", "");
     fresh_writes(&Evidence::default(), &mut none);
     assert_eq!((none.checked, none.violations), (0, 0));
