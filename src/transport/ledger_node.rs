@@ -39,9 +39,7 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
     /// See [`Node::leads`].
-    fn leads(&self) -> bool {
-        true
-    }
+    fn leads(&self) -> bool;
 
     /// Counts a call that was turned away before it was submitted.
     fn shed(&self, _class: Class) {}

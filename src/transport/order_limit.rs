@@ -6,6 +6,7 @@
 //!
 //! A follower's orders wait there and at the leader, so its target is longer. With one for all, the leader would fill its queue until its
 //! own orders take that long, the followers' would always be late, and the node with the most to do would be left with most of the calls.
+//! Now it is the leader that gives way, down to the least. Callers whose deadline is the tighter bound get one target everywhere.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -87,7 +88,7 @@ mod tests {
             }
         }
         let places = nodes.map(|(_, limit)| limit.get());
-        assert!(places[0] <= places[1].min(places[2]), "{places:?}");
+        assert!(places.iter().zip([80, 160, 160]).all(|(places, expected)| places.abs_diff(expected) <= 4), "{places:?}");
     }
 
     #[test]
