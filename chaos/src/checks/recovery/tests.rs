@@ -380,8 +380,8 @@ fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
         (finding.checked, finding.violations, finding.inconclusive.len())
     };
     let all = [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
-    let but_one = [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone)];
-    assert_eq!([fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)], [(4, 0, 0), (3, 1, 0), (3, 0, 1)]);
+    let but_one = [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone), (3, Known::Executed)];
+    assert_eq!([fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)], [(4, 0, 0), (4, 1, 0), (4, 0, 1)]);
     let mut none = Finding::new("V14", "");
     fresh_writes(&Evidence::default(), &mut none);
     assert_eq!((none.checked, none.violations), (0, 0));
