@@ -87,8 +87,9 @@ mod tests {
                 (0..limit.get()).for_each(|_| limit.ended(took, target(PATIENT, *leads), true));
             }
         }
+        // About 400 in all, which the leader answers in time; with one target they would be 272, 64 and 64.
         let places = nodes.map(|(_, limit)| limit.get());
-        assert!(places.iter().zip([80, 160, 160]).all(|(places, expected)| places.abs_diff(expected) <= 4), "{places:?}");
+        assert!(places.iter().zip([95, 154, 154]).all(|(places, expected)| places.abs_diff(expected) <= 4), "{places:?}");
     }
 
     #[test]
