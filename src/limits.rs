@@ -221,8 +221,6 @@ pub const NEW_ORDER_CALLS_MIN: usize = 64;
 /// How long a new order may take before fewer are let in: the slowest take two or three times that, which payments beside them can
 /// afford (`WEBHOOK_ANSWER_WITHIN`). With 250 ms entries were smaller, and the nodes of `overload-3x` issued an eighth less.
 pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(400);
-/// The same, at a follower: longer by the way to the leader and back, which takes some 150 ms among the nodes of `overload-3x`.
-pub const FORWARDED_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(600);
 /// The same, however short its deadline: no caller's hurry is to keep the others out.
 pub const NEW_ORDER_ANSWER_TARGET_MIN: Duration = Duration::from_millis(100);
 /// Threads that read the ledger for calls. A point read takes microseconds; two keep one slow read from blocking all.

@@ -342,12 +342,6 @@ where
         refused_in.is_some_and(|refused_in| self.leadership().current().is_some_and(|(_, term)| term == refused_in))
     }
 
-    /// As far as this node knows; if not, what is submitted here is forwarded.
-    #[must_use]
-    pub fn leads(&self) -> bool {
-        self.inner.proposer.leads()
-    }
-
     /// Most voters hold another ledger than this node: it answers nobody from its own.
     #[must_use]
     pub fn ledger_differs(&self) -> bool {

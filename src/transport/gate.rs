@@ -31,11 +31,11 @@ use crate::consensus::{RetryReason, SubmitError};
 use crate::limits;
 use crate::transport::bodies::{Bounded, has_come};
 use crate::transport::calls::{CallMetrics, MethodCalls};
+use crate::transport::deadline;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::http2::{Answer, without_body};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::room::{KINDS, Kind, Room, UnderWay};
-use crate::transport::{deadline, order_limit};
 
 pub(super) const SERVICE: &str = "/stampede.v1.IssuanceService/";
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
@@ -64,7 +64,6 @@ struct Shared {
 
 /// What the gate asks its node, and tells it.
 pub(super) struct Door {
-    leads: Box<dyn Fn() -> bool + Send + Sync>,
     refuses_new_orders: Box<dyn Fn() -> bool + Send + Sync>,
     /// Counts a call that was turned away because too much is under way.
     shed: Box<dyn Fn(Class) + Send + Sync>,
@@ -74,9 +73,8 @@ pub(super) struct Door {
 
 impl Door {
     pub(super) fn of<N: LedgerNode>(node: N) -> Self {
-        let (leads, sheds, counts) = (node.clone(), node.clone(), node.clone());
+        let (sheds, counts) = (node.clone(), node.clone());
         Self {
-            leads: Box::new(move || leads.leads()),
             refuses_new_orders: Box::new(move || node.refuses_new_orders()),
             shed: Box::new(move |class| sheds.shed(class)),
             disk_low: Box::new(move || counts.disk_low()),
@@ -187,7 +185,7 @@ where
         }
         let within = deadline::of_body(request.headers());
         let served = inner.call(request.map(|body| Bounded::of_call(body, limits::CALL_BYTES_MAX, within).boxed()));
-        let under_way = under_way.timed(|| order_limit::target(within, (self.shared.door.leads)()));
+        let under_way = under_way.timed(within);
         Ok(async move {
             let Ok(answer) = served.await;
             // Only a failure has its status before the end.
@@ -285,7 +283,6 @@ mod tests {
 
     fn gate(all_max: [usize; KINDS], own_max: [usize; KINDS], shed: Arc<AtomicUsize>) -> Gate<Silent> {
         let door = Door {
-            leads: Box::new(|| true),
             refuses_new_orders: Box::new(|| false),
             shed: Box::new(move |_| {
                 shed.fetch_add(1, Ordering::Relaxed);
@@ -312,7 +309,6 @@ mod tests {
         let (is_low, counted) = (Arc::new(AtomicBool::new(true)), Arc::<AtomicUsize>::default());
         let (asked, counts) = (is_low.clone(), counted.clone());
         let door = Door {
-            leads: Box::new(|| true),
             refuses_new_orders: Box::new(move || asked.load(Ordering::Relaxed)),
             shed: Box::new(|class| panic!("shed as {class:?}")),
             disk_low: Box::new(move || {

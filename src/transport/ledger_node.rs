@@ -38,9 +38,6 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
-    /// See [`Node::leads`].
-    fn leads(&self) -> bool;
-
     /// Counts a call that was turned away before it was submitted.
     fn shed(&self, _class: Class) {}
 
@@ -81,10 +78,6 @@ where
 
     async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
         Self::read(self, consistency, within).await
-    }
-
-    fn leads(&self) -> bool {
-        Self::leads(self)
     }
 
     fn shed(&self, class: Class) {

@@ -3,10 +3,6 @@
 //! By Little's law each one beyond those only makes all wait longer, their payments too, which share log entries with them. No fixed
 //! number fits every machine, so it follows the answers: one that is quicker than the target raises it, a slower one lowers it, each by
 //! half an order at most. Those who waited through an election thus halve it at worst, and as many quick answers take that back.
-//!
-//! A follower's orders wait there and at the leader, so its target is longer. With one for all, the leader would fill its queue until its
-//! own orders take that long, the followers' would always be late, and the node with the most to do would be left with most of the calls.
-//! Now it is the leader that gives way, down to the least. Callers whose deadline is the tighter bound get one target everywhere.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -17,12 +13,6 @@ use crate::limits;
 const PARTS: usize = 256;
 /// The most by which one answer moves it, in those.
 const STEP: usize = PARTS / 2;
-
-/// How long a new order may take. One that takes half of its caller's `deadline` is slow, too: else all would wait for just too long.
-pub(super) fn target(deadline: Duration, leads: bool) -> Duration {
-    let longest = if leads { limits::NEW_ORDER_ANSWER_TARGET } else { limits::FORWARDED_ORDER_ANSWER_TARGET };
-    (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, longest)
-}
 
 pub(super) struct OrderLimit(AtomicUsize);
 
@@ -37,8 +27,10 @@ impl OrderLimit {
         self.0.load(Relaxed) / PARTS
     }
 
-    /// An order has had its answer, or was given up. One that was not served shows no room, however soon it ended.
-    pub(super) fn ended(&self, took: Duration, target: Duration, was_served: bool) {
+    /// An order has had its answer, or was given up. One that takes half of its caller's `deadline` is slow, too: else all would wait
+    /// for just too long. One that was not served shows no room, however soon it ended.
+    pub(super) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
+        let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
         let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
         let (least, most) = (limits::NEW_ORDER_CALLS_MIN * PARTS, limits::NEW_ORDER_CALLS_MAX * PARTS);
@@ -56,7 +48,7 @@ mod tests {
     fn settled(limit: &OrderLimit, each_us: u64, deadline: Duration) -> usize {
         for _ in 0..100 {
             let let_in = limit.get();
-            (0..let_in).for_each(|_| limit.ended(Duration::from_micros(each_us * let_in as u64), target(deadline, true), true));
+            (0..let_in).for_each(|_| limit.ended(Duration::from_micros(each_us * let_in as u64), deadline, true));
         }
         limit.get()
     }
@@ -76,28 +68,11 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_leaves_its_followers_their_places_although_their_orders_take_a_hop_longer() {
-        let nodes = [true, false, false].map(|leads| (leads, OrderLimit::default()));
-        for _ in 0..200 {
-            // A millisecond of the leader's for each order under way anywhere, and half of one of a follower's for each of its own.
-            let at_the_leader_us = nodes.iter().map(|(_, limit)| 1_000 * limit.get() as u64).sum::<u64>();
-            for (leads, limit) in &nodes {
-                let hop_us = if *leads { 0 } else { 120_000 + 500 * limit.get() as u64 };
-                let took = Duration::from_micros(at_the_leader_us + hop_us);
-                (0..limit.get()).for_each(|_| limit.ended(took, target(PATIENT, *leads), true));
-            }
-        }
-        // About 400 in all, which the leader answers in time; with one target they would be 272, 64 and 64.
-        let places = nodes.map(|(_, limit)| limit.get());
-        assert!(places.iter().zip([95, 154, 154]).all(|(places, expected)| places.abs_diff(expected) <= 4), "{places:?}");
-    }
-
-    #[test]
     fn calls_that_fail_at_once_move_it_neither_way_whatever_their_deadline() {
         let limit = OrderLimit::default();
         let before = settled(&limit, 2_000, PATIENT);
         for deadline in [Duration::ZERO, PATIENT] {
-            (0..1_000).for_each(|_| limit.ended(Duration::from_millis(1), target(deadline, true), false));
+            (0..1_000).for_each(|_| limit.ended(Duration::from_millis(1), deadline, false));
             assert_eq!(limit.get(), before);
         }
     }
@@ -105,7 +80,7 @@ mod tests {
     #[test]
     fn one_pause_that_all_have_waited_for_halves_it_at_worst() {
         let limit = OrderLimit::default();
-        (0..limit.get()).for_each(|_| limit.ended(PATIENT, target(PATIENT, true), false));
+        (0..limit.get()).for_each(|_| limit.ended(PATIENT, PATIENT, false));
         assert_eq!(limit.get(), limits::NEW_ORDER_CALLS_MAX / 2);
     }
 }

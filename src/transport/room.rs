@@ -162,15 +162,15 @@ pub(super) struct UnderWay {
     room: Arc<Room>,
     kind: Kind,
     batch_bytes: usize,
-    /// Of a new order that was let in: when, and how long it may take.
+    /// Of a new order that was let in: when, and how long its caller waits.
     timed: Option<(Instant, Duration)>,
     was_served: bool,
 }
 
 impl UnderWay {
     /// How long a new order takes from here decides how many are let in; also if its caller hangs up.
-    pub(super) fn timed(mut self, target: impl FnOnce() -> Duration) -> Self {
-        self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), target()));
+    pub(super) fn timed(mut self, deadline: Duration) -> Self {
+        self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
         self
     }
 
@@ -191,8 +191,8 @@ impl Drop for UnderWay {
     fn drop(&mut self) {
         self.room.under_way[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
         self.room.all_under_way.fetch_sub(1, Ordering::Relaxed);
-        if let Some((came, target)) = self.timed {
-            self.room.order_limit.ended(came.elapsed(), target, self.was_served);
+        if let Some((came, deadline)) = self.timed {
+            self.room.order_limit.ended(came.elapsed(), deadline, self.was_served);
         }
         self.room.batches_bytes.fetch_sub(self.batch_bytes, Ordering::Relaxed);
     }

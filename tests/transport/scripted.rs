@@ -120,10 +120,6 @@ impl LedgerNode for ScriptedNode {
         Ok(Read { view: self.view.clone(), index: 7, term: 3 })
     }
 
-    fn leads(&self) -> bool {
-        true
-    }
-
     fn client_address(&self, node_id: u64) -> Option<String> {
         Some(format!("10.0.0.{node_id}:7700"))
     }

@@ -297,10 +297,6 @@ mod tests {
             Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader })
         }
 
-        fn leads(&self) -> bool {
-            true
-        }
-
         fn client_address(&self, _: u64) -> Option<String> {
             None
         }
