@@ -56,3 +56,4 @@ pub mod traffic;
 pub mod undo;
 pub mod verdict;
 pub mod view;
+mod words;

@@ -45,13 +45,17 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
 
 fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
     let evidence = case.evidence;
-    let (Some(fresh_ns), Some(scan_ns)) = (evidence.fresh_write_ns, evidence.phase_start(Phase::Scan)) else { return };
-    // Since then somebody was there who could have expired it.
-    let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
+    let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
     // One that has not got so far may hold it as it was: V1 says so.
     let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max();
     for (node, scan, records) in case.scans().filter(|(_, scan, _)| Some(scan.header.applied_index) == furthest) {
         for order in records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment) {
+            let Some(fresh_ns) = evidence.fresh_write_ns else {
+                finding.doubt(1, "orders wait in replicas, and no fresh write shows that anybody could have expired them");
+                continue;
+            };
+            // Since then somebody was there who could have expired it.
+            let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
             let late_ms = over_for_ms(case, scan, scan_ns, order).min(well_ms);
             if late_ms > limits::EXPIRED_WITHIN_MS {
                 finding.violated(&[], Some(order.placed.log_index), || {
@@ -129,6 +133,15 @@ mod tests {
             ..Evidence::default()
         };
         judged(&evidence, &lot, orders_expire_in_time).violations
+    }
+
+    #[test]
+    fn without_a_fresh_write_nothing_is_known_of_an_order_that_waits() {
+        let mut lot = lot(Vec::new());
+        lot.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
+        let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
+        let finding = judged(&evidence, &lot, orders_expire_in_time).conclude();
+        assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders wait"), "{finding:?}");
     }
 
     #[test]

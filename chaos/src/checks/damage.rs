@@ -21,7 +21,7 @@ const STORAGE_IO: i32 = 20;
 /// What was under way when a write failed is over after so long.
 const UNDER_WAY_NS: u64 = 3_000 * MS;
 /// Somebody killed it.
-const SIGKILL: i32 = 9;
+pub(super) const SIGKILL: i32 = 9;
 /// What a node knew to be committed so long before it was killed is in its log: a follower hears that from the leader, and may be told
 /// before it has written the entry itself.
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;

@@ -2,6 +2,7 @@
 
 use crate::history::{OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer};
 use crate::model::{Answer, Order, Payment, Policy, Refund};
+use crate::words;
 
 /// The first field in which what was seen is not what the model holds.
 #[must_use]
@@ -102,20 +103,7 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
         },
         _ => false,
     };
-    (!equal).then(|| format!("the log says {expected:?}, the answer was {}", outcome_text(outcome)))
-}
-
-/// For violations: short, for people.
-#[must_use]
-pub fn outcome_text(outcome: &Outcome) -> String {
-    match outcome {
-        Outcome::Written(written) => format!("{:?} at {}", written.answer, written.receipt.place),
-        Outcome::Refused { reason, field, .. } if field.is_empty() => format!("refused, {reason}"),
-        Outcome::Refused { reason, field, .. } => format!("refused, {reason} ({field})"),
-        Outcome::NotDone { reason } => format!("not done, {reason}"),
-        Outcome::Unknown { why } => format!("unknown, {why}"),
-        Outcome::Read(read) => format!("{:?}", read.answer),
-    }
+    (!equal).then(|| format!("the log says: {}; the answer was: {}", words::model_answer(expected), words::outcome(outcome)))
 }
 
 #[cfg(test)]

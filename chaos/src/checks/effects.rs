@@ -5,15 +5,14 @@
 //! caused it said *refused*, *not done* or *already there*, then one of them said so wrongly. And who refuses must say why, in
 //! the words of the protocol, and where: the ledger alone refuses a valid request, and it refuses at a place in the log.
 
-use super::differences::outcome_text;
 use super::idempotence::NaturalId;
 use super::reach::Reach;
 use super::{Case, Finding};
+use crate::evidence::moment::DISK_LOW;
 use crate::evidence::{Command, Op};
 use crate::history::{Invoke, Outcome, Place, Purpose, Request};
+use crate::words;
 
-/// How a new order is turned away while the disks are low.
-const DISK_LOW: &str = "DISK_LOW";
 /// How a notice is refused that is not its gateway's.
 const FORGED: &str = "FORGED";
 
@@ -84,7 +83,7 @@ fn may_have_caused(op: &Op, place: Place, reach: &Reach) -> bool {
 
 fn denied(op: &Op) -> Option<String> {
     let outcome = &op.known()?.outcome;
-    matches!(outcome, Outcome::Refused { .. } | Outcome::NotDone { .. }).then(|| outcome_text(outcome))
+    matches!(outcome, Outcome::Refused { .. } | Outcome::NotDone { .. }).then(|| words::outcome(outcome))
 }
 
 /// The drill sends valid requests, so that nobody but the ledger may refuse one, and forged notices, which never get there.
@@ -93,7 +92,7 @@ fn refusals_are_the_ledgers(case: &Case, finding: &mut Finding) {
     for op in forged {
         let other = |outcome: &Outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason != *FORGED);
         if let Some(answer) = op.answers.iter().find(|answer| other(&answer.outcome)) {
-            finding.violated(&[op.id()], None, || format!("a forged notice was read: {}", outcome_text(&answer.outcome)));
+            finding.violated(&[op.id()], None, || format!("a forged notice was read: {}", words::outcome(&answer.outcome)));
         }
     }
     for op in genuine {

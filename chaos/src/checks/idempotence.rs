@@ -7,6 +7,7 @@ use crate::hash::Map;
 use super::{Case, Evidence, Finding};
 use crate::evidence::{Moment, Op};
 use crate::history::{Digest, OrderId, Outcome, PaymentName, Purpose, Request, SeriesCode, WriteAnswer, Written};
+use crate::words;
 
 /// What a write is idempotent by.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -96,8 +97,11 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
                 finding.violated(&[first_op.id(), op.id()], index, || "two bodies were accepted under one id".into());
             } else if !same_answer(first, written) {
                 finding.violated(&[first_op.id(), op.id()], index, || {
-                    let (one, two) = (first.receipt.place, written.receipt.place);
-                    format!("one request was answered {:?} at {one} and {:?} at {two}", first.answer, written.answer)
+                    // Printed codes are all that the words leave out.
+                    let same_words = words::written_answer(&first.answer) == words::written_answer(&written.answer);
+                    let codes =
+                        if same_words && first.receipt.place == written.receipt.place { ", with other codes" } else { "" };
+                    format!("one request had two answers: {}; and: {}{codes}", words::written(first), words::written(written))
                 });
             }
         }

@@ -23,6 +23,7 @@ mod lateness;
 mod lists;
 pub mod lost_disks;
 pub mod lots;
+mod low_disks;
 #[cfg(test)]
 mod made;
 pub mod money;

@@ -1,5 +1,5 @@
 //! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
-//! Nor do they stop later for longer than the first (`pauses.rs`).
+//! Nor do they stop later for longer than the first (`pauses.rs`), and without room on any disk they are answered within it (`low_disks.rs`).
 //!
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
@@ -7,12 +7,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use super::damage::SIGKILL;
 use super::lateness::tool_was_late;
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows};
-use super::{Evidence, Finding, pauses};
+use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows, without_majority};
+use super::{Evidence, Finding, low_disks, pauses};
 use crate::evidence::{Known, Moment};
 use crate::figures::percentile;
-use crate::history::{Bounds, FaultStage, Purpose};
+use crate::history::{Bounds, FaultStage, ProcessStep, Purpose};
 use crate::scenario::{FaultKind, Hurt};
 
 /// Width of a latency window.
@@ -63,6 +64,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         let why = format!("beside a healthy majority no write succeeded for {pause_ms} ms, the bound is {bound_ms} ms");
         late(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
     }
+    low_disks::are_answered(evidence, &windows, &mut finding);
     fresh_writes(evidence, &mut finding);
     finding
 }
@@ -82,7 +84,7 @@ fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, 
     first_ns.unwrap_or(u64::MAX)
 }
 
-const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
+pub(super) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
     from_ns.saturating_add(bound_ms.saturating_mul(MS))
 }
 
@@ -122,8 +124,8 @@ fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, heal
 /// Buyers sent twice the new writes that a percentile needs, and had a right to them: if answers are too few then, it is not for lack of calls.
 fn was_in_demand(evidence: &Evidence, during: &Range<u64>) -> bool {
     let is_new = |call: &&Moment| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
-    let without_room = pauses::without_room(evidence);
-    let had_a_right = |call: &&Moment| !without_room.iter().any(|time| time.contains(&call.invoked_ns));
+    let excused = [without_majority(evidence), pauses::without_room(evidence)].concat();
+    let had_a_right = |call: &&Moment| !excused.iter().any(|time| time.contains(&call.invoked_ns));
     let sent = evidence.moments.iter().filter(is_new).filter(had_a_right).count() as u64;
     sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
@@ -193,9 +195,19 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
         if evidence.history_is_cut {
             return finding.unsure("the history ends before a fresh write was answered");
         }
+        if there.clone().all(|call| was_killed(evidence, call)) {
+            finding.unsure(format!("node {node} had been killed when it was to take a fresh write"));
+            continue;
+        }
         let ops: Vec<u64> = there.map(|call| call.op.into()).collect();
         finding.violated(&ops, None, || format!("node {node}: no fresh write succeeded after the heal"));
     }
+}
+
+/// Its node was gone by SIGKILL, which may be the machine's doing; any other end is its own.
+fn was_killed(evidence: &Evidence, call: &Moment) -> bool {
+    let last = evidence.processes.iter().rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
+    last.is_some_and(|event| matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. }))
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ pub fn in_real_time(evidence: &Evidence) -> [Finding; 2] {
 /// Calls that an answer names an index of: as they were made, and as they were answered.
 fn in_time(moments: &[Moment]) -> (Vec<&Moment>, Vec<&Moment>) {
     let names_one = |moment: &&Moment| {
-        !matches!(moment.known, Known::Nothing | Known::NotDone | Known::Shed | Known::NotInTime | Known::Placeless)
+        matches!(moment.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
     };
     let mut calls: Vec<&Moment> = moments.iter().filter(names_one).collect();
     let mut answers = calls.clone();

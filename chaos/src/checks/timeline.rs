@@ -90,7 +90,7 @@ impl Window {
         *self.kind == *FaultKind::KillLeader.name() && self.on_leader && self.targets == 1
     }
 
-    fn overlaps(&self, other: &Self) -> bool {
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
         self.fault != other.fault && self.fired_ns <= other.undone_ns && other.fired_ns <= self.undone_ns
     }
 }

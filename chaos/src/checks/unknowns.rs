@@ -72,8 +72,11 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         // A sender that gave up asks no more: until the tool's own question the system kept nobody waiting.
         let questions = asked.iter().filter(|other| other.invoke.purpose == Purpose::Ask);
         let question_ns = questions.map(|question| question.invoke.at_ns).min().unwrap_or(0);
-        let took = |(known_ns, purpose): (u64, Purpose)| {
-            known_ns.saturating_sub(if purpose == Purpose::Ask { question_ns.max(ended_ns) } else { ended_ns })
+        let took = |(known_ns, purpose): (u64, Purpose)| match purpose {
+            Purpose::Ask => known_ns.saturating_sub(question_ns.max(ended_ns)),
+            // The tool stayed with a node that did not answer, and V14 says so.
+            Purpose::FreshWrite => 0,
+            _ => known_ns.saturating_sub(ended_ns),
         };
         match known.min_by_key(|(known_ns, _)| *known_ns).map(took) {
             Some(took_ns) if took_ns <= bound_ns => {}
@@ -94,7 +97,10 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
 /// The tool asks when no node can have a call any more that was given up, and behind a write that went through the log after
 /// them all. What is denied then must not stand above the index that the denial is good for.
 fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
-    let Some(barrier_ns) = case.evidence.fresh_write_ns else { return };
+    let Some(barrier_ns) = case.evidence.fresh_write_ns else {
+        return finding
+            .doubt(by_subject.len() as u64, "ids of calls that were given up could not be asked about behind a fresh write");
+    };
     let mut denials: Map<NaturalId<'_>, Vec<(&Op, &Op, u64)>> = Map::default();
     for op in case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && op.known().is_none()) {
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();

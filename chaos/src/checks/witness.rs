@@ -11,6 +11,7 @@ use super::{Case, Evidence, Finding, Replay, search};
 use crate::evidence::Command;
 use crate::hash::Map;
 use crate::history::{Outcome, Place, ReadAnswer, Written};
+use crate::words;
 
 pub(super) fn finding() -> Finding {
     Finding::new("V11", "linearizable: the log's order explains every answer")
@@ -75,7 +76,7 @@ fn places(case: &Case, finding: &mut Finding) {
             }
             match case.lot.at(place) {
                 None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!("{:?} was answered at {place}, where something else stands", op.invoke.request)
+                    format!("\"{}\" was answered at {place}, where something else stands", words::request(&op.invoke.request))
                 }),
                 None if case.log_is_short => beyond += 1,
                 None => finding.violated(&[op.id()], Some(place.log_index), || {
@@ -83,7 +84,8 @@ fn places(case: &Case, finding: &mut Finding) {
                 }),
                 Some(Command { request, .. }) if *request != op.invoke.request => {
                     finding.violated(&[op.id()], Some(place.log_index), || {
-                        format!("{:?} was answered at {place}, where {request:?} stands", op.invoke.request)
+                        let (asked, there) = (words::request(&op.invoke.request), words::request(request));
+                        format!("\"{asked}\" was answered at {place}, where \"{there}\" stands")
                     });
                 }
                 Some(Command { reply, .. }) => {

@@ -8,6 +8,8 @@ use crate::history::{Outcome, PaymentOutcome, Purpose, Request};
 const OVERLOADED: &str = "OVERLOADED";
 /// How a node says that it let a call in and had no time for it.
 const NOT_IN_TIME: &str = "NOT_IN_TIME";
+/// How a node says that too few disks have room for new orders.
+pub const DISK_LOW: &str = "DISK_LOW";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Moment {
@@ -65,6 +67,8 @@ pub enum Known {
     Shed,
     /// Not done, though it was let in.
     NotInTime,
+    /// Not done, because disks have no room.
+    DiskLow,
     /// It names no place in the log.
     Placeless,
     Executed,
@@ -153,6 +157,7 @@ impl Known {
             Outcome::Refused { place: None, .. } => (Self::Placeless, 0),
             Outcome::NotDone { reason } if **reason == *OVERLOADED => (Self::Shed, 0),
             Outcome::NotDone { reason } if **reason == *NOT_IN_TIME => (Self::NotInTime, 0),
+            Outcome::NotDone { reason } if **reason == *DISK_LOW => (Self::DiskLow, 0),
             Outcome::NotDone { .. } => (Self::NotDone, 0),
             Outcome::Unknown { .. } => (Self::Nothing, 0),
         }

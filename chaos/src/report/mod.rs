@@ -9,4 +9,3 @@ pub mod page;
 mod plot;
 mod proof;
 mod summary;
-mod words;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 
-use super::words;
 use crate::checks::Finding;
 use crate::evidence::pointed::places;
 use crate::evidence::{Op, Pointed};
 use crate::figures::{moment, ms, wall_time};
 use crate::model::Entry;
+use crate::words;
 
 /// Commands of an entry that are shown beside those that calls point at.
 const COMMANDS_SHOWN: usize = 10;

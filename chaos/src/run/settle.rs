@@ -1,5 +1,6 @@
 //! After the heal: fresh writes must succeed, every unknown is asked about, the replicas must come together.
 
+use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -88,6 +89,8 @@ fn question(request: &Request) -> Option<Request> {
 /// New orders, placed through every node in turn, and paid. Each node must take its own: buyers who go on to the next would hide one
 /// that never serves again.
 pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<()> {
+    let nodes = market.client.node_ids().count();
+    let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
         let buyer = plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms);
@@ -96,15 +99,12 @@ pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u
             intended_ns: market.client.recorder().now_ns(),
             purpose: Purpose::FreshWrite,
             request: buyer.place(),
-            first_node: number as usize,
+            first_node: 0,
             way: Way::Unary { deadline_on_wire: false },
         };
-        let placed = tokio::time::timeout(scenario.bounds.known.get(), market.until_known_there(place)).await;
-        match placed.unwrap_or(Ok(None))? {
-            Some(Outcome::Written(_)) => {}
-            // A series that is sold out refuses, also when all is well.
-            Some(Outcome::Refused { .. }) => continue,
-            other => bail!("a fresh order did not get through after the heal: {other:?}"),
+        // A series that is sold out refuses, also when all is well.
+        if matches!(place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?, Outcome::Refused { .. }) {
+            continue;
         }
         let mut charge = buyer.payments[0].clone();
         (charge.notice_delay_ms, charge.repeat_after_ms) = (0, None);
@@ -114,7 +114,20 @@ pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u
             "a fresh payment did not get through after the heal: {answer:?}"
         );
     }
+    ensure!(turns.len() == nodes, "of {nodes} nodes, {} took their fresh orders after the heal", turns.len());
     Ok(())
+}
+
+/// A node that does not take it `within` has no more turns, and the next is sent the same: what is asked afterwards must be behind a
+/// fresh write, and this order must not stay unknown.
+async fn place_in_turn(market: &Market, turns: &mut VecDeque<usize>, place: Wish, within: Duration) -> anyhow::Result<Outcome> {
+    while let Some(first_node) = turns.pop_front() {
+        if let Some(outcome) = market.until_known_there(Wish { first_node, ..place.clone() }, within).await? {
+            turns.push_back(first_node);
+            return Ok(outcome);
+        }
+    }
+    bail!("no node took a fresh order after the heal")
 }
 
 /// Waits until no order waits for its payment and every replica has applied the same.
@@ -146,6 +159,19 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
 mod tests {
     use super::*;
     use crate::scenario::Span;
+    use crate::traffic::tests::{UNUSED_PORT, a_market};
+
+    #[tokio::test]
+    async fn a_fresh_order_that_one_node_does_not_take_is_sent_to_each_of_the_others() {
+        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |_| {});
+        let (mut scenario, _) = Scenario::load("smoke").unwrap();
+        scenario.bounds.known = Span::from_millis(100);
+        let error = buy_fresh(&market, &scenario, 1, 0).await.unwrap_err();
+        assert_eq!(error.to_string(), "no node took a fresh order after the heal");
+        let mut calls: Vec<_> = recorded.read(market).await.invokes.into_iter().map(|call| (call.node, call.request)).collect();
+        calls.dedup();
+        assert_eq!(calls, [1, 2, 3].map(|node| (node, calls[0].1.clone())));
+    }
 
     #[test]
     fn a_node_works_for_a_caller_that_is_gone_as_long_as_it_was_told_or_by_itself() {

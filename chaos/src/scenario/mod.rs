@@ -151,7 +151,8 @@ pub struct TimeBounds {
     pub p99_factor: f64,
     /// ... or below this.
     pub p99_floor: Span,
-    /// From the heal until every unknown is known; of one that its sender gave up, from when the tool asks about it.
+    /// From the heal until every unknown is known; of one that its sender gave up, from when the tool asks about it. And for each
+    /// node to take a fresh order then.
     pub known: Span,
     /// After the last fault, until buyers are served as before the first.
     pub whole_again: Span,

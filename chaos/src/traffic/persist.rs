@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::Market;
 use crate::client::{Answer, Beside, Call, Way};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
+use crate::limits;
 use crate::scenario::Clients;
 
 /// From here on, a pause in vain would be a good part of the time that V14 gives a cluster to be quick again.
@@ -31,17 +32,18 @@ impl Market {
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_known(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
-        self.until(wish, self.client.node_ids().collect(), is_known).await
+        self.until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_known).await
     }
 
-    /// As [`Self::until_known`], but every attempt goes to the first node: no other is to make up for it.
+    /// As [`Self::until_known`], but every attempt goes to the first node: no other is to make up for it. It is the tool's own
+    /// call, and gives up after `within`, however soon buyers do.
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known_there(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_known_there(&self, wish: Wish, within: Duration) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[wish.first_node % nodes.len()];
-        self.until(wish, vec![first], is_known).await
+        tokio::time::timeout(within, self.until(wish, vec![first], limits::ATTEMPTS_MAX, is_known)).await.unwrap_or(Ok(None))
     }
 
     /// As [`Self::until_known`], for who takes *not done* for the last word.
@@ -49,19 +51,21 @@ impl Market {
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_told(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
-        self.until(wish, self.client.node_ids().collect(), |outcome| !matches!(outcome, Outcome::Unknown { .. })).await
+        let is_told = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
+        self.until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_told).await
     }
 
     async fn until(
         &self,
         wish: Wish,
         nodes: Vec<u16>,
+        attempts_max: u32,
         is_last: fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let mut pause = Pause::new(&self.clients, nodes.len(), wish.session);
         let mut open = Open::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
-        for attempt in 0..self.clients.attempts_max as usize {
+        for attempt in 0..attempts_max as usize {
             let call = Call {
                 session: wish.session,
                 // Of every attempt: whoever waited through an outage counts the whole of it.
@@ -224,9 +228,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_wants_an_answer_of_one_node_asks_no_other() {
-        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 3);
-        assert_eq!(market.until_known_there(Wish { first_node: 4, ..a_wish(1) }).await, Ok(None));
+    async fn who_wants_an_answer_of_one_node_asks_no_other_and_more_often_than_a_buyer() {
+        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
+        let mut sending = Box::pin(market.until_known_there(Wish { first_node: 4, ..a_wish(1) }, Duration::from_secs(60)));
+        while market.client.recorder().ops_so_far() < 3 {
+            assert!(futures_util::poll!(&mut sending).is_pending());
+            tokio::task::yield_now().await;
+        }
+        drop(sending);
         assert_eq!(recorded.read(market).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(), [2; 3]);
     }
 

@@ -510,6 +510,9 @@ impl Maker {
         }
         self.sample();
         self.mark(Phase::Scan);
+        for node in NODES {
+            self.process(node, ProcessStep::Exited { code: Some(0), signal: None });
+        }
         self.mark(Phase::End);
         self.log.append(&mut self.overlap);
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checks::made::{SERIES, refused, serials, unknown, written};
-use crate::history::{PaymentOutcome, ReadAnswer, SerialsSeen};
+use crate::history::{PaymentOutcome, SerialsSeen};
 
 fn is_same(expected: &Answer, outcome: &Outcome) -> bool {
     answer_difference(expected, outcome).is_none()
@@ -75,17 +75,13 @@ fn a_refusal_names_its_reason_and_a_field_that_differs() {
 }
 
 #[test]
-fn an_outcome_is_told_in_a_few_words() {
-    let read = crate::checks::made::read(ReadAnswer::Absent);
-    let field = Outcome::Refused { reason: "R".into(), field: "quantity".into(), place: None, term: 1 };
-    for (outcome, expected) in [
-        (answered(WriteAnswer::Cancelled), "Cancelled at 5.0"),
-        (refused("R"), "refused, R"),
-        (field, "refused, R (quantity)"),
-        (Outcome::NotDone { reason: "R".into() }, "not done, R"),
-        (unknown(), "unknown, deadline"),
-        (read, "Absent"),
-    ] {
-        assert_eq!(outcome_text(&outcome), expected);
-    }
+fn a_difference_is_told_in_the_same_words_for_both_sides() {
+    let told = |expected, outcome| answer_difference(&expected, &outcome).unwrap();
+    let paid = answered(WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: Some(serials()) });
+    assert_eq!(
+        told(Answer::Recorded { outcome: PaymentOutcome::Applied, serials: Some((SERIES, 7, 3)) }, paid),
+        "the log says: payment Applied, 3 serials of A24 from 7; the answer was: payment Applied, 3 serials of A24 from 1000 at 5.0 in term 1"
+    );
+    let reused = Answer::Refused { reason: "R".into(), differs: vec!["quantity".into(), "account_id".into()] };
+    assert_eq!(told(reused, unknown()), "the log says: refused: R (quantity or account_id); the answer was: unknown: deadline");
 }

@@ -93,7 +93,7 @@ fn a_cause_that_was_denied_is_told_by_its_answer() {
     let mut forged = call(1, [10, 20], place(3), unknown());
     forged.invoke.purpose = Purpose::Forged;
     for (told, expected) in [
-        (texts(sent(not_done()), false, None), "was answered: not done, NO_LEADER"),
+        (texts(sent(not_done()), false, None), "was answered: not done: NO_LEADER"),
         (texts(Some(forged), false, None), "a forged notice is the command"),
         (texts(None, false, None), "nobody sent the command at 5.0"),
         (texts(sent(unknown()), false, Some(9)), "no call says that it caused"),

@@ -207,6 +207,13 @@ fn a_trickle_of_answers_is_no_recovery_unless_calls_were_a_trickle_too() {
     assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
     assert_eq!(others_from(1_790, |call| call.asked = crate::evidence::Asked::Read), (1, 0, 1));
     assert_eq!(judged(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
+    let mut alone = trickle();
+    alone.processes.push(ProcessEvent {
+        at_ns: 1_790 * MS,
+        node: 2,
+        step: ProcessStep::Exited { code: None, signal: Some(9) },
+    });
+    assert_eq!(judged(&alone), (1, 0, 1), "the majority was gone again");
 }
 
 #[test]
@@ -385,6 +392,22 @@ fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
     let mut none = Finding::new("V14", "");
     fresh_writes(&Evidence::default(), &mut none);
     assert_eq!((none.checked, none.violations), (0, 0));
+}
+
+#[test]
+fn only_a_node_that_was_killed_before_its_fresh_write_is_not_blamed_for_it() {
+    let ended = |at_ms: u64, node, code, signal| {
+        let fresh = Moment { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
+        let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
+        let processes = vec![ready, ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } }];
+        let mut finding = Finding::new("V14", "");
+        fresh_writes(&Evidence { moments: vec![fresh], processes, ..Evidence::default() }, &mut finding);
+        (finding.violations, finding.inconclusive.len())
+    };
+    assert_eq!(ended(10, 2, None, Some(SIGKILL)), (0, 1));
+    assert_eq!(ended(11, 2, None, Some(SIGKILL)), (1, 0), "every run ends its nodes");
+    assert_eq!(ended(10, 1, None, Some(SIGKILL)), (1, 0), "another node");
+    assert_eq!(ended(10, 2, Some(101), None), (1, 0), "it panicked");
 }
 
 #[test]

@@ -49,6 +49,23 @@ fn known(others: Vec<Op>) -> (u64, u64, usize) {
 }
 
 #[test]
+fn how_long_a_fresh_order_waited_at_one_node_is_not_held_against_the_next() {
+    let late = |purpose| {
+        known(vec![asked(purpose, [700, 710], (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })))])
+    };
+    assert_eq!([Purpose::FreshWrite, Purpose::Retry].map(late), [(1, 0, 0), (1, 1, 0)]);
+}
+
+#[test]
+fn without_a_fresh_write_no_denial_is_final() {
+    let lot = lot(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
+    let doubts = |fresh_write_ns| {
+        judged(&Evidence { fresh_write_ns, ..evidence() }, &lot, unknowns_become_known).conclude().inconclusive.len()
+    };
+    assert_eq!([Some(FRESH_MS * MS), None].map(doubts), [0, 1]);
+}
+
+#[test]
 fn it_is_known_when_a_later_call_tells_what_became_of_it() {
     let absent = || look(ReadAnswer::Absent);
     let placed = || (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));

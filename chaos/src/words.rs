@@ -1,12 +1,13 @@
-//! Calls, answers and log entries in words.
+//! Calls, answers and log entries in words: for violations, and for the page that proves them.
 
-use crate::history::{OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, WriteAnswer};
-use crate::model::{LoggedCommand, order_text, series_text};
+use crate::history::{OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, WriteAnswer, Written};
+use crate::model::{Answer, LoggedCommand, order_text, series_text};
 
-pub(super) fn request(request: &Request) -> String {
+pub(crate) fn request(request: &Request) -> String {
     match request {
-        Request::OpenSeries { series, first_number, capacity, .. } => {
-            format!("open series {} with {capacity} stamps from {first_number}", series_text(*series))
+        Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
+            let stamps = format!("{capacity} stamps of {face_value_idr} IDR from {first_number}");
+            format!("open series {} with {stamps}, to be paid within {payment_window_ms} ms", series_text(*series))
         }
         Request::PlaceOrder { order, account, series, quantity } => {
             format!("place order {} of {account}: {quantity} of {}", order_text(*order), series_text(*series))
@@ -54,14 +55,14 @@ fn name(payment: &PaymentName) -> String {
     format!("{}/{}", payment.gateway, payment.payment_id)
 }
 
-pub(super) fn command(command: &LoggedCommand) -> String {
+pub(crate) fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
     }
 }
 
-pub(super) const fn purpose(purpose: Purpose) -> &'static str {
+pub(crate) const fn purpose(purpose: Purpose) -> &'static str {
     match purpose {
         Purpose::Traffic => "traffic",
         Purpose::Retry => "retry",
@@ -73,17 +74,9 @@ pub(super) const fn purpose(purpose: Purpose) -> &'static str {
     }
 }
 
-pub(super) fn outcome(outcome: &Outcome) -> String {
+pub(crate) fn outcome(outcome: &Outcome) -> String {
     match outcome {
-        Outcome::Written(written) => {
-            let replayed = if written.receipt.replayed { " (a replay)" } else { "" };
-            format!(
-                "{} at {} in term {}{replayed}",
-                written_answer(&written.answer),
-                written.receipt.place,
-                written.receipt.term
-            )
-        }
+        Outcome::Written(answer) => written(answer),
         Outcome::Read(read) => {
             let index = read.read_index.map_or("no index".into(), |index| format!("index {index}"));
             format!("{} at {index}", read_answer(&read.answer))
@@ -98,20 +91,44 @@ pub(super) fn outcome(outcome: &Outcome) -> String {
     }
 }
 
-fn written_answer(answer: &WriteAnswer) -> String {
-    match answer {
-        WriteAnswer::SeriesOpened => "series opened".into(),
-        WriteAnswer::Placed { amount_idr, .. } => format!("placed for {amount_idr} IDR"),
-        WriteAnswer::Recorded { outcome, serials: Some(serials) } => {
-            let series = series_text(serials.series);
-            format!("payment {outcome:?}, {} serials of {series} from {}", serials.quantity, serials.first_number)
+pub(crate) fn written(Written { answer, receipt }: &Written) -> String {
+    let replayed = if receipt.replayed { " (a replay)" } else { "" };
+    format!("{} at {} in term {}{replayed}", written_answer(answer), receipt.place, receipt.term)
+}
+
+/// In the words of the model's answer, so that the two differ in what they say alone.
+pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
+    model_answer(&match *answer {
+        WriteAnswer::SeriesOpened => Answer::SeriesOpened,
+        WriteAnswer::Placed { amount_idr, expires_at_ms } => Answer::Placed { amount_idr, expires_at_ms },
+        WriteAnswer::Recorded { outcome, ref serials } => {
+            Answer::Recorded { outcome, serials: serials.as_ref().map(|seen| (seen.series, seen.first_number, seen.quantity)) }
         }
-        WriteAnswer::Recorded { outcome, serials: None } | WriteAnswer::Noticed { outcome } => format!("payment {outcome:?}"),
-        WriteAnswer::Cancelled => "cancelled".into(),
-        WriteAnswer::Voided { refund_idr } => format!("voided, {refund_idr} IDR owed back"),
-        WriteAnswer::Stamped { series, number, .. } => format!("stamped with {}-{number}", series_text(*series)),
-        WriteAnswer::RefundSettled => "refund settled".into(),
-        WriteAnswer::PolicySet => "policy set".into(),
+        WriteAnswer::Noticed { outcome } => Answer::Recorded { outcome, serials: None },
+        WriteAnswer::Cancelled => Answer::Cancelled,
+        WriteAnswer::Voided { refund_idr } => Answer::Voided { refund_idr },
+        WriteAnswer::Stamped { series, number, .. } => Answer::Stamped { series, number },
+        WriteAnswer::RefundSettled => Answer::RefundSettled,
+        WriteAnswer::PolicySet => Answer::PolicySet,
+    })
+}
+
+pub(crate) fn model_answer(answer: &Answer) -> String {
+    match answer {
+        Answer::SeriesOpened => "series opened".into(),
+        Answer::Placed { amount_idr, expires_at_ms } => format!("placed for {amount_idr} IDR until {expires_at_ms} ms"),
+        Answer::Recorded { outcome, serials: Some((series, first_number, quantity)) } => {
+            format!("payment {outcome:?}, {quantity} serials of {} from {first_number}", series_text(*series))
+        }
+        Answer::Recorded { outcome, serials: None } => format!("payment {outcome:?}"),
+        Answer::Cancelled => "cancelled".into(),
+        Answer::Voided { refund_idr } => format!("voided, {refund_idr} IDR owed back"),
+        Answer::Stamped { series, number } => format!("stamped with {}-{number}", series_text(*series)),
+        Answer::RefundSettled => "refund settled".into(),
+        Answer::PolicySet => "policy set".into(),
+        Answer::Expired { orders } => format!("{} orders expired", orders.len()),
+        Answer::Refused { reason, differs } if differs.is_empty() => format!("refused: {reason}"),
+        Answer::Refused { reason, differs } => format!("refused: {reason} ({})", differs.join(" or ")),
     }
 }
 
