@@ -124,7 +124,7 @@ mod tests {
         let with = |order| judged(&low(&[order, payment([1_000, 1_010])]));
         assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
         assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
-        assert_eq!(with(order([1_000, 1_001], "OVERLOADED")), (2, 1, 0));
+        assert_eq!(["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))), [(2, 1, 0); 2]);
     }
 
     #[test]

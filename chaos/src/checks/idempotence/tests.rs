@@ -1,7 +1,7 @@
 //! What the check of `idempotence` catches, and what it lets pass.
 
 use super::*;
-use crate::checks::made::{AMOUNT_IDR, ORDER, call, judged, lot, name, pay, place, refused, serials, unknown, written};
+use crate::checks::made::{AMOUNT_IDR, ORDER, SERIES, call, judged, lot, name, pay, place, refused, serials, unknown, written};
 use crate::evidence::Answered;
 use crate::history::{CodesSeen, PaymentOutcome, SerialsSeen};
 
@@ -61,6 +61,18 @@ fn a_late_answer_is_of_the_same_call() {
     ops[0].answers.push(late);
     let finding = judged(&Evidence::default(), &lot(ops), same_id_same_answer);
     assert_eq!((finding.checked, finding.violations), (1, 0));
+}
+
+#[test]
+fn two_answers_that_read_alike_are_told_to_differ_in_their_codes() {
+    let stamped =
+        |log_index, number, code: &str| written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() });
+    let names_codes = |second| {
+        let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
+        let both = lot(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
+        judged(&Evidence::default(), &both, same_id_same_answer).shown[0].text.ends_with("with other codes")
+    };
+    assert_eq!([stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes), [true, false, false]);
 }
 
 #[test]
