@@ -13,6 +13,7 @@ use std::fs;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ use stampede_chaos::disk::Disk;
 use stampede_chaos::history::HistoryWriter;
 use stampede_chaos::scenario::Scenario;
 use stampede_chaos::undo::{Confirmed, heal, scan};
+use tokio::io::AsyncReadExt;
 
 const TOOL: &str = env!("CARGO_BIN_EXE_stampede-chaos");
 
@@ -69,6 +71,38 @@ async fn a_disk_that_a_fault_left_dead_or_full_is_healed_and_its_node_started_on
         () = healed => {}
     }
     cluster.kill(Duration::from_secs(5)).await;
+    cluster.release_disks();
+    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+}
+
+/// Has a mount namespace of its own, as a container has, and works in `directory` there, until it is dropped.
+async fn container(directory: &Path) -> tokio::process::Child {
+    let mut command = tokio::process::Command::new("unshare");
+    command.args(["--mount", "sh", "-c", "echo; exec cat"]).current_dir(directory).kill_on_drop(true);
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    child.stdout.as_mut().unwrap().read_u8().await.unwrap();
+    child
+}
+
+/// `power-cut`, seed 3, blamed a node that was started on the dead file system which such a namespace had kept.
+#[tokio::test]
+async fn a_container_that_starts_during_a_run_keeps_no_disk_dead_and_one_that_works_on_it_is_told() {
+    let _turn = ONE_AT_A_TIME.lock().await;
+    if !has_disks(TOOL) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let run = folder.path().join("run");
+    let _healed = HealedAtTheEnd(run.clone());
+    let (cluster, _writer) = cluster_with_disks(folder.path()).await;
+    let (copied, used) = (disk(cluster.node(1)), disk(cluster.node(2)));
+    let (_bystander, mut user) = (container(Path::new("/")).await, container(used.at()).await);
+    copied.cut_power().unwrap();
+    copied.revive().unwrap();
+    assert!(can_write(copied));
+    used.cut_power().unwrap();
+    assert!(used.revive().unwrap_err().to_string().contains("is still dead"));
+    user.kill().await.unwrap();
     cluster.release_disks();
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
 }

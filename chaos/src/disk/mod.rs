@@ -72,11 +72,14 @@ impl Disk {
     /// It recovers from its journal, if it was not unmounted in order.
     ///
     /// # Errors
-    /// The system refuses.
+    /// The system refuses, or somebody has kept the dead file system open.
     pub fn mount(&self) -> anyhow::Result<()> {
         self.journal.will(&self.undo_mount()).context("writing the undo journal")?;
         command("mount", &[&"-t", &"ext4", &"-o", &"loop", &self.image, &self.at])?;
         self.is_mounted.store(true, Ordering::SeqCst);
+        // A file system that lives on anywhere is mounted as it is, dead too; a node that is started on it would get the blame.
+        let synced = File::open(&self.at).and_then(|root| root.sync_all());
+        synced.with_context(|| format!("{} is still dead: who keeps it in use?", self.at.display()))?;
         self.is_dead.store(false, Ordering::SeqCst);
         Ok(())
     }
@@ -84,7 +87,7 @@ impl Disk {
     /// Nothing, if it is not mounted. The loop device goes with it.
     ///
     /// # Errors
-    /// Somebody still uses it.
+    /// As [`unmount`].
     pub fn unmount(&self) -> anyhow::Result<()> {
         if self.is_mounted() {
             unmount(&self.at)?;
@@ -239,7 +242,7 @@ pub fn probe(runs: &Path, tool: &Path) -> anyhow::Result<()> {
 /// Whether it was mounted, and this unmounted it.
 ///
 /// # Errors
-/// Somebody still uses it; not, if it is not mounted.
+/// Somebody still uses it, or its mount point cannot be made anew; not, if it is not mounted.
 pub fn unmount(at: &Path) -> anyhow::Result<bool> {
     if !undo::is_mounted(at)? {
         return Ok(false);
@@ -249,7 +252,19 @@ pub fn unmount(at: &Path) -> anyhow::Result<bool> {
     if unmounted.is_err() && !undo::is_mounted(at)? {
         return Ok(false);
     }
-    unmounted.map(|()| true)
+    unmounted?;
+    unmount_copies(at).with_context(|| format!("renewing the mount point {}", at.display()))?;
+    Ok(true)
+}
+
+/// A mount namespace that was made meanwhile (a container, a service with a `/tmp` of its own) has a copy of the mount, which keeps
+/// the file system and its loop device. Copies go when their mount point is removed (`mount_namespaces(7)`).
+fn unmount_copies(at: &Path) -> io::Result<()> {
+    match std::fs::remove_dir(at) {
+        // What lay under the mount is not the tool's to remove; a copy that stays shows as a loop device that is left.
+        Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(()),
+        removed => removed.and_then(|()| std::fs::create_dir(at)),
+    }
 }
 
 fn command(program: &str, arguments: &[&dyn AsRef<std::ffi::OsStr>]) -> anyhow::Result<()> {
