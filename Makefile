@@ -1,7 +1,5 @@
-# stampede: every target does its own set-up. `make drill` and `make test` are the two to know.
-#
-# One profile (dev, optimised) and one target directory serve tests, drills and benchmarks. RocksDB itself is compiled once
-# into a static library under $(CACHE), so that neither a new clone nor a changed dependency costs it again.
+# Every target installs what it needs. Start with `make drill` and `make test`; `make help` lists the
+# rest, and docs/development.md explains the profiles and where RocksDB comes from.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -9,18 +7,27 @@ SHELL := /bin/bash
 CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/stampede
 CARGO_TARGET_DIR ?= $(CURDIR)/target
 export CARGO_TARGET_DIR
-# What `version` says, and every drill's last lines: one for all targets, so that none rebuilds what another built.
+# The revision that `stampede version` and a drill report. Tests are built without it, because each
+# commit would recompile both crates.
 STAMPEDE_REVISION ?= $(shell git describe --always --dirty 2>/dev/null || echo unknown)
-export STAMPEDE_REVISION
-BIN := $(CARGO_TARGET_DIR)/debug
+unexport STAMPEDE_REVISION
+WITH_REVISION := STAMPEDE_REVISION=$(STAMPEDE_REVISION)
+# Where cargo puts the programs of both the `dev` and the `test` profile, whichever was built last.
+BUILT := $(CARGO_TARGET_DIR)/debug
+# The optimised programs, which a later `make test` does not replace.
+BIN := $(CARGO_TARGET_DIR)/drill
 
+# For example 0.19.0+11.8.1: the version of the bindings, then that of RocksDB.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"/{n;s/version = "\(.*\)"/\1/p;}' Cargo.lock)
 $(if $(ROCKSDB_VERSION),,$(error Cargo.lock names no version of librocksdb-sys))
 ROCKSDB_DIR := $(CACHE)/rocksdb-$(ROCKSDB_VERSION)
-ROCKSDB_LIB := $(ROCKSDB_DIR)/librocksdb.a
-# Read by the build script of librocksdb-sys: link this library instead of compiling another.
-WITH_ROCKSDB := ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1
-CARGO := $(WITH_ROCKSDB) cargo
+# Compiled from source and linked statically: for everything that is shipped.
+ROCKSDB_COMPILED := $(ROCKSDB_DIR)/librocksdb.a
+# Holds the folder of the library that all other builds link: prebuilt if possible, else compiled.
+ROCKSDB_CHOICE := $(ROCKSDB_DIR)/lib-dir
+CARGO := ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))" cargo
+CARGO_DRILL := $(WITH_REVISION) $(CARGO)
+CARGO_RELEASE := $(WITH_REVISION) ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1 cargo
 # Every build but a release answers drills from within; one set of features, so that no target rebuilds what another built.
 FEATURES := --features drill-controls
 # What a release has: no feature, and none of our own assertions. Of the dependencies nothing is built anew.
@@ -80,8 +87,8 @@ fix: setup ## Format, and apply what clippy can fix by itself
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
 
 bench: build ## Measure orders/s, failover and drill figures on this machine (BENCH="overload rolling": these parts alone)
-	$(CARGO) bench --locked --profile dev --workspace $(FEATURES) --bench cluster -- $(BENCH)
-	$(if $(BENCH),,$(CARGO) bench --locked --profile dev --workspace $(FEATURES) --bench judge)
+	$(CARGO_DRILL) bench --locked --profile dev --workspace $(FEATURES) --bench cluster -- $(BENCH)
+	$(if $(BENCH),,$(CARGO_DRILL) bench --locked --profile dev --workspace $(FEATURES) --bench judge)
 
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
@@ -99,9 +106,9 @@ simulated-bugs: setup ## Show that simulation finds every planted bug that it ca
 
 .PHONY: planted
 planted: setup
-	$(CARGO) build --locked --workspace --bin stampede $(FEATURES),planted-bugs
-	cp $(BIN)/stampede $(PLANTED)
-	$(CARGO) build --locked --workspace --bins $(FEATURES)
+	$(CARGO_DRILL) build --locked --workspace --bin stampede $(FEATURES),planted-bugs
+	ln -f $(BUILT)/stampede $(PLANTED)
+	$(MAKE) build
 
 mutants: $(CARGO_MUTANTS) ## Change the checks in every small way and see that tests notice; many hours for all (MUTANTS=chaos/src/checks/reach.rs)
 	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --package stampede-chaos --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
@@ -110,7 +117,8 @@ report-check: ## Read, zoom and picture the drill's report in a headless Chromiu
 	cargo test --locked --package stampede-chaos --test report_in_browser -- --nocapture
 
 build: setup ## Build stampede and stampede-chaos, and say where they are
-	$(CARGO) build --locked --workspace --bins $(FEATURES)
+	$(CARGO_DRILL) build --locked --workspace --bins $(FEATURES)
+	@mkdir -p $(BIN) && ln -f $(BUILT)/stampede $(BUILT)/stampede-chaos $(BIN)/
 	@echo "The commands are in $(BIN): export PATH=$(BIN):\$$PATH"
 
 # For the machines of a cluster, and for the image.
@@ -123,11 +131,17 @@ release: setup ## Build stampede for real use: without what drills do to a node 
 image: release ## Put it into a container image, with a Docker engine and without a registry (IMAGE=name:tag)
 	cluster-config/containers/image.sh $(IMAGE) $(PROGRAM)
 
-setup: libclang $(ROCKSDB_LIB)
+setup: libclang $(ROCKSDB_CHOICE)
 
-$(ROCKSDB_LIB): | libclang
-	@echo "RocksDB is compiled once: about twenty minutes on two cores. It is kept in $(ROCKSDB_DIR)."
-	CARGO_TARGET_DIR=$(ROCKSDB_DIR)/build cargo build --locked -p librocksdb-sys
+$(ROCKSDB_CHOICE): | libclang
+	@mkdir -p $(ROCKSDB_DIR)
+	@if .ci/prebuilt-rocksdb $(lastword $(subst +, ,$(ROCKSDB_VERSION))) $(ROCKSDB_DIR)/prebuilt; then \
+	  echo "Using the prebuilt RocksDB in $(ROCKSDB_DIR)/prebuilt."; echo $(ROCKSDB_DIR)/prebuilt/lib > $@; \
+	else $(MAKE) $(ROCKSDB_COMPILED); echo $(ROCKSDB_DIR) > $@; fi
+
+$(ROCKSDB_COMPILED): | libclang
+	@echo "Compiling RocksDB, once: about twenty minutes on two cores. It is kept in $(ROCKSDB_DIR)."
+	env -u ROCKSDB_LIB_DIR CARGO_TARGET_DIR=$(ROCKSDB_DIR)/build cargo build --locked --release -p librocksdb-sys
 	cp "$$(find $(ROCKSDB_DIR)/build -name librocksdb.a | head -1)" $@.partial
 	mv $@.partial $@
 	rm -rf $(ROCKSDB_DIR)/build

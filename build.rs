@@ -1,6 +1,7 @@
-//! Compiles the protocol files in Rust (no protoc) and keeps descriptor sets for gRPC reflection.
+//! Compiles the protocol files in Rust (no protoc), keeps descriptor sets for gRPC reflection, and
+//! lets the programs find a prebuilt RocksDB at run time.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use prost::Message;
 
@@ -18,7 +19,20 @@ const FILES: [&str; 6] = [
 const REFLECTED: [(&str, &[&str]); 2] =
     [("client_descriptors.bin", &["stampede/v1/"]), ("operator_descriptors.bin", &["stampede/v1/", "stampede/admin/v1/"])];
 
+/// Adds an rpath when `ROCKSDB_LIB_DIR` holds a shared RocksDB. `librocksdb-sys` reads the same two
+/// variables, but only tells the linker where the library is, not the loader.
+fn add_rocksdb_rpath() {
+    println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
+    println!("cargo:rerun-if-env-changed=ROCKSDB_STATIC");
+    let Ok(folder) = std::env::var("ROCKSDB_LIB_DIR") else { return };
+    let is_shared = ["librocksdb.so", "librocksdb.dylib"].iter().any(|name| Path::new(&folder).join(name).exists());
+    if is_shared && std::env::var_os("ROCKSDB_STATIC").is_none() {
+        println!("cargo:rustc-link-arg=-Wl,-rpath,{folder}");
+    }
+}
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    add_rocksdb_rpath();
     println!("cargo:rerun-if-changed=proto");
     let descriptors = protox::compile(FILES, ["proto"])?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
