@@ -5,17 +5,17 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
 
-#[path = "../tests/judge_support/mod.rs"]
-mod support;
+#[path = "../tests/checker/fixtures/mod.rs"]
+mod fixtures;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
+use fixtures::{Shape, write_clean};
 use stampede_chaos::history::RunFolder;
 use stampede_chaos::recheck::recheck;
 use stampede_chaos::verdict::{JudgingMs, Ruling};
-use support::{Shape, write_clean};
 
 /// As the tool itself.
 #[global_allocator]

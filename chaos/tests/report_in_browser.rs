@@ -5,16 +5,16 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
 
-#[path = "judge_support/mod.rs"]
-mod support;
+#[path = "checker/fixtures/mod.rs"]
+mod fixtures;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use fixtures::{Run, clean};
 use serde_json::Value;
 use stampede_chaos::history::{Outcome, Record};
 use stampede_chaos::recheck::recheck;
-use support::{Run, clean};
 
 const PROGRAMS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /// Name, width and height of the window, and whether the reader prefers dark.

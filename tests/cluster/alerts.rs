@@ -15,6 +15,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 
 use crate::harness::{Cluster, free_port, until};
+use crate::support::skip;
 
 /// In place of the alerts' minutes: long enough to be seen pending, also by a machine that does much else.
 const FOR: &str = "5s";
@@ -36,8 +37,7 @@ const WATCHED: [&str; 10] = [
 /// Without one a test says so and shows nothing; on a machine that is there to test (`CI=true`) that is a failure.
 pub(crate) fn has_prometheus() -> bool {
     let Err(error) = Command::new("prometheus").arg("--version").output() else { return true };
-    assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, and no prometheus: {error}");
-    eprintln!("nothing is shown of alerts here: prometheus: {error} (make prometheus installs it)");
+    skip(&format!("prometheus (`make prometheus` installs it): {error}"));
     false
 }
 

@@ -8,7 +8,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 use crate::harness::{Cluster, until};
-use crate::own_disks::{OwnDisk, way_to_mount};
+use crate::support::own_disks::{OwnDisk, way_to_mount};
 
 /// The floor; and elections so slow that on a machine that does much else none comes by itself.
 const SETTINGS: [&str; 4] =

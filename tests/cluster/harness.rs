@@ -18,8 +18,9 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 /// How long a condition may take to come true, on a machine that does much else.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
-const POLL: Duration = Duration::from_millis(20);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
+const POLL_MIN: Duration = Duration::from_millis(20);
+const POLL_MAX: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Clone, Copy)]
 struct Ports {
@@ -60,10 +61,11 @@ impl Drop for Cluster {
 }
 
 pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let begun = Instant::now();
     while !condition() {
-        assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
-        std::thread::sleep(POLL);
+        assert!(begun.elapsed() < PATIENCE, "not within {PATIENCE:?}: {what}");
+        // Most conditions start a process, so a long wait polls less often.
+        std::thread::sleep((begun.elapsed() / 10).clamp(POLL_MIN, POLL_MAX));
     }
 }
 

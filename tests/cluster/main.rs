@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
 mod harness;
+mod support;
 
 mod alerts;
 mod audit;
@@ -9,6 +10,8 @@ mod clerk;
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;
 mod commands;
+#[cfg(target_os = "linux")]
+mod containers;
 mod damage;
 mod digests;
 #[cfg(target_os = "linux")]
@@ -17,8 +20,6 @@ mod lifecycle;
 mod looking_inside;
 mod membership;
 mod notices;
-#[cfg(target_os = "linux")]
-mod own_disks;
 mod rejoin;
 mod september_2024;
 mod start;

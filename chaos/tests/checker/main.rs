@@ -1,0 +1,8 @@
+//! The checker, the report and the commands that read a finished run, all on synthetic runs.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+mod fixtures;
+
+mod earlier_runs;
+mod mutations;
+mod report_page;

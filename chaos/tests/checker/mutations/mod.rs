@@ -1,0 +1,282 @@
+//! The judge is judged: a clean run is held, and one altered record is flagged, by the right name, pointing at the guilty call.
+
+mod after_issue;
+mod calls;
+mod cluster;
+mod failures_2024;
+mod history;
+mod ledger;
+mod lists;
+mod lost_disks;
+mod notices;
+mod objectives;
+mod recovery;
+
+use stampede_chaos::checks::{Finding, Violation, search};
+use stampede_chaos::evidence::{Answered, Op};
+use stampede_chaos::history::*;
+use stampede_chaos::proto::admin::scan_ledger_response::Item;
+use stampede_chaos::recheck::recheck;
+use stampede_chaos::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
+
+use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
+
+const SEED: u64 = 7;
+const ORDERS: u32 = 3_000;
+const PER_ROUND: usize = 24;
+
+fn judged(run: &Run) -> Verdict {
+    let folder = tempfile::tempdir().unwrap();
+    recheck(&run.write(&folder.path().join("run"))).unwrap()
+}
+
+fn summary(verdict: &Verdict) -> String {
+    let broken = verdict.invariants.iter().filter(|finding| finding.violations > 0 || !finding.inconclusive.is_empty());
+    broken.map(|finding| format!("{} {:?} {:?}\n", finding.id, finding.shown, finding.inconclusive)).collect()
+}
+
+/// Alters a clean run and expects each of `ids` to be violated; the first must point at call `guilty`, if there is one.
+/// It must be a safety violation, so that `--fail-on safety` fails too.
+fn flags(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
+    let verdict = violated(ids, alter);
+    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
+    let first = verdict.invariants.iter().find(|finding| finding.id == ids[0]).unwrap();
+    assert!(first.safety_violations() > 0, "{first:?}");
+}
+
+/// As [`flags`], for a missed objective: safety must hold.
+fn misses(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
+    let verdict = violated(ids, alter);
+    assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{}", summary(&verdict));
+}
+
+fn violated(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) -> Verdict {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    let guilty = alter(&mut run);
+    let verdict = judged(&run);
+    assert_eq!(verdict.exit(), Exit::Violated, "{}", summary(&verdict));
+    for id in ids {
+        let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
+        assert!(finding.violations > 0, "{id} is silent: {}", summary(&verdict));
+    }
+    if let Some(guilty) = guilty {
+        let first = verdict.invariants.iter().find(|finding| finding.id == ids[0]).unwrap();
+        assert!(
+            first.shown.iter().any(|shown| shown.ops.contains(&guilty.0)),
+            "{} is not named: {}",
+            guilty.0,
+            summary(&verdict)
+        );
+    }
+    verdict
+}
+
+/// Alters a clean run and expects that check `id` cannot confirm safety.
+fn doubts(id: &str, alter: impl FnOnce(&mut Run)) {
+    let verdict = inconclusive(id, alter);
+    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Inconclusive, "{}", summary(&verdict));
+}
+
+/// As [`doubts`], for an objective: safety must hold.
+fn cannot_measure(id: &str, alter: impl FnOnce(&mut Run)) {
+    let verdict = inconclusive(id, alter);
+    let expected = (Some(Ruling::Held), Some(Objectives::Inconclusive));
+    assert_eq!((verdict.safety, verdict.objectives), expected, "{}", summary(&verdict));
+}
+
+fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    alter(&mut run);
+    let verdict = judged(&run);
+    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    let finding = verdict.invariants.iter().find(|finding| finding.id == id).unwrap();
+    assert!(!finding.inconclusive.is_empty(), "{}", summary(&verdict));
+    verdict
+}
+
+/// The n-th answer that `wanted` picks.
+fn answer(run: &mut Run, n: usize, wanted: impl Fn(&Outcome) -> bool) -> &mut Return {
+    let answers = run.records.iter_mut().filter_map(|record| match record {
+        Record::Return(answer) if wanted(&answer.outcome) => Some(answer),
+        _ => None,
+    });
+    answers.into_iter().nth(n).unwrap()
+}
+
+fn answer_of(run: &mut Run, op: OpId) -> &mut Return {
+    let answers = run.records.iter_mut().filter_map(|record| match record {
+        Record::Return(answer) if answer.op == op => Some(answer),
+        _ => None,
+    });
+    answers.into_iter().next().unwrap()
+}
+
+fn is_issue(outcome: &Outcome) -> bool {
+    matches!(
+        outcome,
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: false, .. },
+            answer: WriteAnswer::Recorded { serials: Some(_), .. },
+        })
+    )
+}
+
+fn is_repeated_issue(outcome: &Outcome) -> bool {
+    matches!(
+        outcome,
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: true, .. },
+            answer: WriteAnswer::Recorded { serials: Some(_), .. },
+        })
+    )
+}
+
+fn is_placed(outcome: &Outcome) -> bool {
+    matches!(
+        outcome,
+        Outcome::Written(Written { receipt: Receipt { replayed: false, .. }, answer: WriteAnswer::Placed { .. } })
+    )
+}
+
+fn is_issued_order(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Issued)
+}
+
+fn written(answer: &mut Return) -> &mut Written {
+    match &mut answer.outcome {
+        Outcome::Written(written) => written,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn serials(answer: &mut Return) -> &mut SerialsSeen {
+    match &mut written(answer).answer {
+        WriteAnswer::Recorded { serials: Some(serials), .. } => serials,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn shown_order(answer: &mut Return) -> &mut OrderSeen {
+    match &mut answer.outcome {
+        Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => order,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn clean_runs_are_held() {
+    for seed in 1..=5 {
+        let verdict = judged(&clean(seed, ORDERS, PER_ROUND));
+        assert_eq!(verdict.verdict, Ruling::Held, "seed {seed}: {}", summary(&verdict));
+        assert_eq!(verdict.leader_kills, 2);
+        assert!(verdict.orders_issued > 2_000);
+        assert!(verdict.write_pause_ms.max.is_some_and(|max| (300.0..400.0).contains(&max)), "{:?}", verdict.write_pause_ms);
+        // V15 needs a bound, and has tests of its own.
+        assert!(
+            verdict.invariants.iter().all(|finding| finding.checked > 0 || finding.id == "V15"),
+            "{:?}",
+            verdict.invariants
+        );
+    }
+}
+
+/// How many things each check looks at in one clean run, as it was when every planted change was found. A check that comes to look at
+/// less would be as silent as one that finds nothing.
+const CHECKED: [(&str, u64); 22] = [
+    ("V1", 5_494),
+    ("V2", 6_997),
+    ("V3", 8_325),
+    ("V4", 1),
+    ("V5", 9_239),
+    ("V6", 45),
+    ("V7", 2_501),
+    ("V8", 529),
+    ("V9", 3_726),
+    ("V10", 12_414),
+    ("V11", 13_982),
+    ("V12", 8),
+    ("V13", 249),
+    ("V14", 2),
+    ("V15", 0),
+    ("V16", 3_027),
+    ("V17", 1_456),
+    ("V18", 1_001),
+    ("V19", 5),
+    ("V20", 2),
+    ("V21", 203),
+    ("V22", 2_292),
+];
+/// Of the failures of 2024, in their order.
+const FAILURES_CHECKED: [u64; 5] = [1_030, 89, 0, 1, 40];
+
+#[test]
+fn each_check_looks_at_all_that_the_clean_run_has() {
+    let verdict = judged(&clean(SEED, 1_000, PER_ROUND));
+    assert!(verdict.invariants.iter().all(|finding| finding.violations == 0), "{}", summary(&verdict));
+    let checked: Vec<(&str, u64)> = verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
+    let failures: Vec<u64> = verdict.failures_2024.iter().map(|failure| failure.checked).collect();
+    assert_eq!((checked.as_slice(), failures.as_slice()), (&CHECKED[..], &FAILURES_CHECKED[..]));
+}
+
+#[test]
+fn the_reports_say_what_the_verdict_says() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut made = clean(SEED, ORDERS, PER_ROUND);
+    shown_order(answer(&mut made, 77, is_issued_order)).serials.as_mut().unwrap().codes.fold ^= 1;
+    let run = made.write(&folder.path().join("run"));
+    let verdict = recheck(&run).unwrap();
+
+    let read: Verdict = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
+    assert_eq!(read, verdict);
+    let json: serde_json::Value = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
+    assert_eq!((&json["schema"], &json["verdict"], &json["leader_kills"]), (&1.into(), &"violated".into(), &2.into()));
+    assert_eq!(json["faults"]["kill-leader"], 2);
+    assert!(json["judged_in_ms"].as_u64().unwrap() > 0 && json["calls"]["total"].as_u64().unwrap() > 9_000, "{json:#}");
+    let junit = std::fs::read_to_string(run.junit()).unwrap();
+    assert!(junit.contains("tests=\"27\"") && junit.contains("failures=\"1\""), "{junit}");
+    let page = std::fs::read_to_string(run.report()).unwrap();
+    assert!(page.contains("<h1 class=\"violated\">violated</h1>") && page.contains("the printed codes are not those"));
+    assert!(!page.contains("http"), "the page needs no network");
+}
+
+/// Records of a call that came after all others, before the end mark.
+fn append(run: &mut Run, at_ns: u64, purpose: Purpose, request: Request, ended_ns: u64, outcome: Outcome) -> OpId {
+    let op = OpId(run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1);
+    let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 5_000, node: 1, purpose, batch: 0, request };
+    let end = run.records.len() - 1;
+    run.records.insert(end, Record::Invoke(invoke));
+    run.records.insert(end + 1, Record::Return(Return { op, at_ns: ended_ns, outcome }));
+    op
+}
+
+fn heal_ns(run: &Run) -> u64 {
+    let heal = run.records.iter().find_map(|record| match record {
+        Record::Phase { at_ns, phase: Phase::Heal } => Some(*at_ns),
+        _ => None,
+    });
+    heal.unwrap()
+}
+
+fn last_index(run: &Run) -> u64 {
+    run.log.iter().map(|entry| entry.log_index).max().unwrap()
+}
+
+fn unknown() -> Outcome {
+    Outcome::Unknown { why: "deadline".into() }
+}
+
+fn request_of(run: &Run, op: OpId) -> Request {
+    let invoke = run.records.iter().find_map(|record| match record {
+        Record::Invoke(invoke) if invoke.op == op => Some(invoke),
+        _ => None,
+    });
+    invoke.unwrap().request.clone()
+}
+
+fn holds(alter: impl FnOnce(&mut Run)) -> Verdict {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    alter(&mut run);
+    let verdict = judged(&run);
+    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    verdict
+}

@@ -1,0 +1,234 @@
+//! How soon the cluster served again after a fault: V14 and V15.
+
+use super::*;
+
+#[test]
+fn v14_writes_that_came_back_too_late() {
+    misses(&["V14"], |run| {
+        run.facts.bounds.first_success_ms = 100;
+        // Who was answered 300 ms after the kill had not waited for it to call.
+        let killed_ns = last_kill_ns(run);
+        for record in &mut run.records {
+            if let Record::Invoke(invoke) = record
+                && (killed_ns..killed_ns + 350_000_000).contains(&invoke.at_ns)
+            {
+                invoke.at_ns -= 290_000_000;
+                invoke.intended_ns = invoke.at_ns;
+            }
+        }
+        None
+    });
+}
+
+#[test]
+fn v14_latency_that_stays_high_after_a_fault() {
+    misses(&["V14"], |run| {
+        answer_late_after_the_last_kill(run);
+        None
+    });
+}
+
+#[test]
+fn v14_service_that_was_back_and_went_away_again() {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    run.facts.bounds.first_success_ms = 500;
+    let gone_ns = last_kill_ns(&run) + 800_000_000;
+    for record in &mut run.records {
+        if let Record::Return(answer) = record
+            && answer.at_ns > gone_ns
+        {
+            answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
+        }
+    }
+    let verdict = judged(&run);
+    let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
+    assert!(shown.any(|shown| shown.text.contains("beside a healthy majority")), "{}", summary(&verdict));
+}
+
+pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {
+    let killed_ns = last_kill_ns(run);
+    for record in &mut run.records {
+        if let Record::Return(answer) = record
+            && answer.at_ns > killed_ns
+        {
+            answer.at_ns += 400_000_000;
+        }
+    }
+}
+
+/// `offset_ms` from the last kill on.
+fn sync_of_the_machine(run: &mut Run, offset_ms: i64, took_ms: u64) {
+    let at_ns = last_kill_ns(run).saturating_add_signed(offset_ms * 1_000_000);
+    run.records.push(Record::MachineSync(MachineSync { at_ns, took_ns: took_ms * 1_000_000 }));
+}
+
+#[test]
+fn v14_a_machine_whose_own_disk_stands_still_does_not_show_that_the_system_was_late() {
+    cannot_measure("V14", |run| {
+        answer_late_after_the_last_kill(run);
+        sync_of_the_machine(run, 1_000, 400);
+    });
+    // It began before the kill and went on behind it.
+    cannot_measure("V14", |run| {
+        answer_late_after_the_last_kill(run);
+        sync_of_the_machine(run, -500, 900);
+    });
+}
+
+#[test]
+fn v14_a_machine_whose_disk_is_quick_where_the_system_is_late_excuses_nothing() {
+    misses(&["V14"], |run| {
+        answer_late_after_the_last_kill(run);
+        sync_of_the_machine(run, 1_000, 150);
+        // Slow, and over before the kill.
+        sync_of_the_machine(run, -1_000, 900);
+        None
+    });
+}
+
+#[test]
+fn v14_what_the_tool_sent_too_late_is_not_the_systems_latency() {
+    cannot_measure("V14", |run| {
+        let killed_ns = last_kill_ns(run);
+        for record in &mut run.records {
+            if let Record::Invoke(invoke) = record
+                && invoke.at_ns > killed_ns
+            {
+                invoke.intended_ns = invoke.at_ns - 400_000_000;
+            }
+        }
+    });
+}
+
+#[test]
+fn v14_a_tool_that_sends_nothing_shows_nothing() {
+    cannot_measure("V14", |run| {
+        let killed_ns = last_kill_ns(run);
+        // Whatever clients did after the last kill, they did three seconds later.
+        for record in &mut run.records {
+            let at_ns = match record {
+                Record::Invoke(invoke) if invoke.at_ns > killed_ns => {
+                    invoke.intended_ns += 3_000_000_000;
+                    &mut invoke.at_ns
+                }
+                Record::Return(answer) if answer.at_ns > killed_ns => &mut answer.at_ns,
+                _ => continue,
+            };
+            *at_ns += 3_000_000_000;
+        }
+    });
+}
+
+fn last_kill_ns(run: &Run) -> u64 {
+    let killed = run.records.iter().rev().find_map(|record| match record {
+        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
+        _ => None,
+    });
+    killed.unwrap()
+}
+
+#[test]
+fn v14_no_fresh_write_succeeds() {
+    flags(&["V14"], |run| {
+        let fresh = run.records.iter().find_map(|record| match record {
+            Record::Invoke(Invoke { op, purpose: Purpose::FreshWrite, .. }) => Some(*op),
+            _ => None,
+        });
+        for record in &mut run.records {
+            if let Record::Return(answer) = record
+                && Some(answer.op) == fresh
+            {
+                answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
+            }
+        }
+        fresh
+    });
+}
+
+#[test]
+fn v14_a_run_that_is_sold_out_is_not_dead() {
+    let run = clean_with(SEED, ORDERS, PER_ROUND, 3_000);
+    let verdict = judged(&run);
+    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert!(verdict.calls.refused > 500, "{:?}", verdict.calls);
+}
+
+#[test]
+fn v14_bounds_that_no_fault_leaves_time_to_break_show_nothing() {
+    cannot_measure("V14", |run| {
+        (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (60_000, 60_000);
+    });
+}
+
+#[test]
+fn v14_each_of_its_bounds_needs_a_fault_that_leaves_time_to_break_it() {
+    cannot_measure("V14", |run| run.facts.bounds.first_success_ms = 60_000);
+    cannot_measure("V14", |run| run.facts.bounds.p99_recovery_ms = 60_000);
+}
+
+#[test]
+fn v14_without_writes_before_the_first_fault_no_latency_is_back_at_theirs() {
+    cannot_measure("V14", |run| {
+        for record in &mut run.records {
+            if let Record::Fault(event) = record
+                && event.fault == 1
+            {
+                event.at_ns = 1;
+            }
+        }
+    });
+}
+
+#[test]
+fn v14_the_end_of_the_arrivals_ends_the_last_window() {
+    // The last kill leaves two seconds of arrivals, and a heal that comes long after them adds nothing.
+    cannot_measure("V14", |run| {
+        (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (4_000, 4_000);
+        let heal_ns = heal_ns(run);
+        for record in &mut run.records {
+            let at_ns = match record {
+                Record::Phase { at_ns, .. } if *at_ns >= heal_ns => at_ns,
+                Record::Invoke(invoke) if invoke.at_ns >= heal_ns => &mut invoke.at_ns,
+                Record::Return(answer) if answer.at_ns >= heal_ns => &mut answer.at_ns,
+                _ => continue,
+            };
+            *at_ns += 10_000_000_000;
+        }
+    });
+}
+
+#[test]
+fn v15_a_cluster_that_recovers_is_whole_again() {
+    let verdict = holds(|run| {
+        asks_for_no_lasting_damage(run);
+    });
+    let v15 = verdict.invariants.iter().find(|finding| finding.id == "V15").unwrap();
+    assert!(v15.checked >= 50, "{v15:?}");
+}
+
+#[test]
+fn v15_buyers_who_are_served_late_long_after_the_last_fault() {
+    misses(&["V15"], |run| {
+        let from_ns = asks_for_no_lasting_damage(run);
+        // What clients asked for then they had wanted long before: they wait behind a queue.
+        for record in &mut run.records {
+            if let Record::Return(answer) = record
+                && answer.at_ns > from_ns
+            {
+                answer.at_ns += 600_000_000;
+            }
+        }
+        None
+    });
+}
+
+/// Some time after the last fault, and before the last buyers came.
+fn asks_for_no_lasting_damage(run: &mut Run) -> u64 {
+    const WHOLE_AGAIN_MS: u64 = 100;
+    run.facts.bounds.whole_again_ms = Some(WHOLE_AGAIN_MS);
+    let healed = run.records.iter().filter_map(|record| match record {
+        Record::Fault(event) if event.stage == FaultStage::Healed => Some(event.at_ns),
+        _ => None,
+    });
+    healed.max().expect("a fault is healed") + WHOLE_AGAIN_MS * 1_000_000
+}

@@ -1,0 +1,37 @@
+//! What `doctor` tries on the machine is taken back, whether it ends or is killed.
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use stampede_chaos::undo::{left, scan};
+
+use crate::support::requires::has_disks;
+use crate::support::{Killed, TOOL, shared, until, until_some, watchdog_of};
+
+#[test]
+fn of_a_doctor_that_was_killed_nothing_stays() {
+    let _machine = shared();
+    if !has_disks() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let drills = folder.path().canonicalize().unwrap().join("target/drills");
+    let mut doctor = Killed::spawn(Command::new(TOOL).arg("doctor").current_dir(folder.path()).stdout(Stdio::null()));
+    let probed = || std::fs::read_dir(&drills).ok()?.flatten().map(|entry| entry.path()).next();
+    let has_begun = |run: &PathBuf| left(run).is_ok_and(|left| !left.is_empty());
+    let run = until_some("it has begun to make a disk", || probed().filter(has_begun));
+    doctor.kill().unwrap();
+    doctor.wait().unwrap();
+    until("the watchdog is done", || watchdog_of(&run).is_none());
+    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+}
+
+#[test]
+fn a_doctor_takes_back_what_it_tried() {
+    let _machine = shared();
+    let folder = tempfile::tempdir().unwrap();
+    let doctor = Command::new(TOOL).arg("doctor").current_dir(folder.path()).output().unwrap();
+    assert!(doctor.status.code().is_some_and(|code| code == 0 || code == 2), "{doctor:?}");
+    let drills = std::fs::read_dir(folder.path().join("target/drills")).into_iter().flatten();
+    assert_eq!(drills.count(), 0);
+}

@@ -1,0 +1,114 @@
+//! A drill to be killed: how it is started, watched and healed. Its scenarios are with their tests.
+
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::{Id, WaitPidFlag, waitid};
+use nix::unistd::Pid;
+use stampede_chaos::undo::{Identity, Undo, left, scan};
+
+use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};
+
+/// What all of these scenarios begin with.
+const QUIET_DAY: &str = r#"
+name = "killed"
+hypothesis = "the tool is killed in the middle of it"
+
+[cluster]
+nodes = 3
+
+[phases]
+warm_up = "1s"
+faults = "20s"
+settle = "1s"
+
+[traffic]
+like = "ordinary"
+orders = "50/s"
+"#;
+
+/// No node, and deaf: that its standard input closes is nothing to it.
+pub const DEAF: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
+/// No node either, but it ends with its standard input, as one does.
+pub const HEARS: &str = "#!/bin/sh\nexec cat\n";
+
+/// A drill with everything that could stay behind.
+pub struct Drill {
+    pub tool: Killed,
+    pub run: PathBuf,
+    _healed: HealedAtTheEnd,
+    _folder: tempfile::TempDir,
+}
+
+impl Drill {
+    /// `rest`: of its scenario, the network and the faults.
+    pub fn start(rest: &str, program: Option<&str>) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().canonicalize().unwrap();
+        let (file, run) = (root.join("scenario.toml"), root.join("run"));
+        std::fs::write(&file, [QUIET_DAY, rest].concat()).unwrap();
+        let said = std::fs::File::create(root.join("said")).unwrap();
+        let mut command = Command::new(TOOL);
+        command.args(["run", "--seed", "1", "--out"]).args([&run, &file]).current_dir(&root);
+        command.stdout(said.try_clone().unwrap()).stderr(said);
+        if let Some(program) = program {
+            let node = root.join("program");
+            std::fs::write(&node, program).unwrap();
+            std::fs::set_permissions(&node, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+            command.arg("--node-binary").arg(node);
+        }
+        Self { tool: Killed::spawn(&mut command), _healed: HealedAtTheEnd(run.clone()), run, _folder: folder }
+    }
+
+    /// Waits as long as the tool is at work.
+    pub fn until(&mut self, what: &str, is_so: impl Fn(&Self) -> bool) {
+        while !is_so(self) {
+            if let Some(ended) = self.tool.try_wait().unwrap() {
+                let said = std::fs::read_to_string(self.run.with_file_name("said")).unwrap();
+                panic!("it ended ({ended}) before {what}: {said}");
+            }
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+
+    /// Whether so much of what it does to the machine is under way.
+    pub fn has_begun(&self, undos: usize) -> bool {
+        left(&self.run).unwrap_or_default().len() >= undos
+    }
+
+    pub fn is_frozen(&self) -> bool {
+        left(&self.run).unwrap_or_default().iter().any(|undo| matches!(undo, Undo::Thaw { .. }))
+    }
+
+    /// Processes of those that were started and have not ended.
+    pub fn nodes(&self) -> Vec<Identity> {
+        let begun = left(&self.run).unwrap_or_default().into_iter();
+        begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None }).collect()
+    }
+
+    pub fn is_up(&self) -> bool {
+        self.nodes().len() == 3
+    }
+
+    pub fn is_paused(&self) -> bool {
+        let stat = |node: &Identity| std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default();
+        self.nodes().iter().any(|node| stat(node).contains(") T "))
+    }
+
+    /// With its watchdog, at once.
+    pub fn kill_both(&mut self) {
+        assert!(self.tool.try_wait().unwrap().is_none(), "it is at work");
+        kill(watchdog_of(&self.run).expect("the drill has a watchdog"), Signal::SIGKILL).unwrap();
+        self.tool.kill().unwrap();
+        // Whoever started it may never ask how it ended: it is left a zombie.
+        waitid(Id::Pid(Pid::from_raw(self.tool.id() as i32)), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT).unwrap();
+    }
+
+    pub fn heal(&self) {
+        let healed = Command::new(TOOL).arg("heal").arg(&self.run).output().unwrap();
+        assert_eq!(healed.status.code(), Some(0), "{}", String::from_utf8_lossy(&healed.stdout));
+        assert_eq!(scan(&self.run).unwrap(), Vec::<String>::new());
+    }
+}

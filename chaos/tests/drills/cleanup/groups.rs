@@ -1,0 +1,69 @@
+//! A drill with nodes in control groups is killed: no group stays.
+
+use std::path::Path;
+
+use stampede_chaos::undo::scan;
+
+use super::drill::{DEAF, Drill, HEARS};
+use super::moments::Moments;
+use crate::support::requires::has_groups;
+use crate::support::{shared, until, watchdog_of};
+
+/// Nodes in control groups of their own.
+const GROUPED: &str = r#"
+[[faults.random]]
+kind = "limit-cpu-leader"
+count = 8
+lasts_min = "1s"
+lasts_max = "1s"
+limit = { cpu = "10%" }
+"#;
+
+impl Drill {
+    fn of_groups(program: &str) -> Self {
+        Self::start(GROUPED, Some(program))
+    }
+}
+
+/// Of the run, wherever they are in the machine's trees.
+fn groups(run: &Path) -> usize {
+    scan(run).unwrap().iter().filter(|left| left.contains("the control group")).count()
+}
+
+#[test]
+fn of_a_drill_with_control_groups_that_was_killed_nothing_stays() {
+    let _machine = shared();
+    if !has_groups() {
+        return;
+    }
+    let mut drill = Drill::of_groups(DEAF);
+    drill.until("three nodes were in their groups", Drill::is_up);
+    assert!(groups(&drill.run) >= 3, "{:?}", scan(&drill.run));
+    drill.tool.kill().unwrap();
+    drill.tool.wait().unwrap();
+    until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+    assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
+}
+
+#[test]
+fn of_a_drill_with_control_groups_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+    let _machine = shared();
+    if !has_groups() {
+        return;
+    }
+    let mut moments = Moments::from_printed_seed();
+    // With all there, and while groups are made and nodes started.
+    for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
+        let mut drill = Drill::of_groups(if after_ms.is_none() { DEAF } else { HEARS });
+        match after_ms.clone() {
+            None => drill.until("three nodes were in their groups", Drill::is_up),
+            Some(after_ms) => {
+                drill.until("it had begun", |drill| drill.has_begun(1));
+                moments.wait(after_ms);
+            }
+        }
+        drill.kill_both();
+        assert!(after_ms.is_some() || groups(&drill.run) >= 3);
+        drill.heal();
+    }
+}

@@ -1,0 +1,120 @@
+//! What the watchdog and `heal` take back, without a drill: the test writes the journal, as the tool would.
+
+use std::io::{Read, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use stampede_chaos::undo::{Confirmed, Identity, Journal, Undo, heal, left, scan};
+
+use crate::support::requires::has_disks;
+use crate::support::{HealedAtTheEnd, Killed, TOOL, shared, until};
+
+/// It is armed.
+fn watchdog(run: &Path) -> Killed {
+    let mut watchdog = Killed::spawn(Command::new(TOOL).arg("watchdog").arg(run).stdin(Stdio::piped()).stdout(Stdio::piped()));
+    hear(&mut watchdog);
+    watchdog
+}
+
+/// Its answer: it has done what it was told.
+fn hear(watchdog: &mut Killed) {
+    let mut answer = [0];
+    watchdog.stdout.as_mut().unwrap().read_exact(&mut answer).unwrap();
+    assert_eq!(answer, *b"+");
+}
+
+fn command(program: &str, arguments: &[&Path]) {
+    assert!(Command::new(program).args(arguments).status().unwrap().success(), "{program}");
+}
+
+/// As the tool does it: where it is.
+fn mount_a_disk(run: &Path, journal: &Journal) -> PathBuf {
+    let (image, at) = (run.join("disk.img"), run.join("disk"));
+    std::fs::File::create(&image).unwrap().set_len(16 << 20).unwrap();
+    std::fs::create_dir(&at).unwrap();
+    command("mkfs.ext4", &[Path::new("-q"), &image]);
+    journal.will(&Undo::Unmount { at: at.clone() }).unwrap();
+    command("mount", &[Path::new("-o"), Path::new("loop"), &image, &at]);
+    at
+}
+
+#[test]
+fn what_the_tool_left_running_is_killed_when_its_pipe_closes() {
+    let _machine = shared();
+    let run = tempfile::tempdir().unwrap();
+    let journal = Journal::create(run.path()).unwrap();
+    let sleep = || Killed::spawn(Command::new("sleep").arg("600").current_dir(run.path()));
+    let (mut orphan, mut seen_to_end) = (sleep(), sleep());
+    let undo = |child: &Killed| Undo::Kill(Identity::of(child.id()).unwrap());
+    journal.will(&undo(&orphan)).unwrap();
+    journal.will(&undo(&seen_to_end)).unwrap();
+    journal.done(&undo(&seen_to_end)).unwrap();
+    let mut watchdog = watchdog(run.path());
+    // As a job is cancelled, and as a terminal goes: the tool may die of it, and the watchdog must not.
+    for signal in [Signal::SIGTERM, Signal::SIGHUP, Signal::SIGINT] {
+        kill(Pid::from_raw(watchdog.id() as i32), signal).unwrap();
+    }
+    drop(watchdog.stdin.take());
+    assert!(watchdog.wait().unwrap().success());
+    assert_eq!(std::os::unix::process::ExitStatusExt::signal(&orphan.wait().unwrap()), Some(9));
+    assert!(seen_to_end.try_wait().unwrap().is_none(), "only what was not seen to end is killed");
+}
+
+#[test]
+fn a_frozen_disk_is_thawed_in_time_though_nobody_says_so() {
+    let _machine = shared();
+    if !has_disks() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let run = folder.path().canonicalize().unwrap();
+    let _healed = HealedAtTheEnd(run.clone());
+    let journal = Journal::create(&run).unwrap();
+    let at = mount_a_disk(&run, &journal);
+    let mut watchdog = watchdog(&run);
+    let mut pipe = watchdog.stdin.take().unwrap();
+    let word = serde_json::json!({"will-freeze": {"at": at, "at_most_ms": 300}});
+    writeln!(pipe, "{word}").unwrap();
+    hear(&mut watchdog);
+    command("fsfreeze", &[Path::new("-f"), &at]);
+    let written = std::thread::spawn({
+        let file = at.join("file");
+        move || std::fs::write(file, "thawed")
+    });
+    until("a write to the frozen disk goes on", || written.is_finished());
+    written.join().unwrap().unwrap();
+    // And the mount goes with the tool.
+    drop(pipe);
+    assert!(watchdog.wait().unwrap().success());
+    assert_eq!(
+        (scan(&run).unwrap(), left(&run).unwrap().len()),
+        (Vec::new(), 1),
+        "what the watchdog took back is not written down"
+    );
+}
+
+#[test]
+fn of_a_run_whose_journal_is_damaged_all_is_healed_that_can_be_read() {
+    let _machine = shared();
+    if !has_disks() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let run = folder.path().canonicalize().unwrap();
+    let _healed = HealedAtTheEnd(run.clone());
+    let journal = Journal::create(&run).unwrap();
+    mount_a_disk(&run, &journal);
+    let mut orphan = Killed::spawn(Command::new("sleep").arg("600").current_dir(&run));
+    let path = run.join("undo.jsonl");
+    let before = std::fs::read_to_string(&path).unwrap();
+    journal.will(&Undo::Kill(Identity::of(orphan.id()).unwrap())).unwrap();
+    let text = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, format!("{before}{{\"will\":{{\"thaw\":{{\"at\n{}", &text[before.len()..])).unwrap();
+    let healed = heal(&run, Duration::ZERO, &Confirmed::default()).unwrap();
+    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+    assert_eq!(std::os::unix::process::ExitStatusExt::signal(&orphan.wait().unwrap()), Some(9));
+    assert_eq!(healed.left.len(), 1, "and the line is told: {healed:?}");
+}

@@ -1,0 +1,110 @@
+//! A drill with nodes in network namespaces is killed: no namespace, link or node stays.
+
+use stampede_chaos::scenario::BackEnd;
+use stampede_chaos::undo::{lives, scan};
+
+use super::drill::{DEAF, Drill, HEARS};
+use super::moments::Moments;
+use crate::support::requires::has_network;
+use crate::support::{drill_links, shared, until, watchdog_of};
+
+/// Nodes in namespaces of their own; `BACK_END` is to be replaced.
+const SWITCHED: &str = r#"
+[network]
+back_end = "BACK_END"
+"#;
+
+/// To follow `SWITCHED`: when a node is paused, the cut is on.
+const CUT_AND_PAUSE: &str = r#"
+[[faults.at]]
+kind = "isolate-leader"
+at = "100ms"
+lasts = "8s"
+
+[[faults.at]]
+kind = "pause-follower"
+at = "400ms"
+lasts = "8s"
+beside = true
+"#;
+
+impl Drill {
+    /// `program`: what its nodes run.
+    fn of_namespaces(back_end: BackEnd, program: &str) -> Self {
+        Self::start(&SWITCHED.replace("BACK_END", back_end.name()), Some(program))
+    }
+}
+
+/// Back ends with namespaces that this machine has.
+fn networks() -> impl Iterator<Item = BackEnd> {
+    [BackEnd::Switch, BackEnd::Nftables].into_iter().filter(|back_end| has_network(*back_end))
+}
+
+#[test]
+fn of_a_drill_in_namespaces_that_was_killed_nothing_stays() {
+    let _machine = shared();
+    for back_end in networks() {
+        let mut drill = Drill::of_namespaces(back_end, DEAF);
+        drill.until("three nodes were in their namespaces", Drill::is_up);
+        let in_namespaces = scan(&drill.run).unwrap().iter().filter(|left| left.contains("network namespace")).count();
+        assert_eq!((in_namespaces, drill_links()), (3, Vec::new()), "the machine's own network is left alone");
+        drill.tool.kill().unwrap();
+        drill.tool.wait().unwrap();
+        until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        assert_eq!((scan(&drill.run).unwrap(), drill_links()), (Vec::new(), Vec::new()));
+    }
+}
+
+#[test]
+fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+    let _machine = shared();
+    let mut moments = Moments::from_printed_seed();
+    for back_end in networks() {
+        let mut drill = Drill::of_namespaces(back_end, DEAF);
+        drill.until("three nodes were in their namespaces", Drill::is_up);
+        let nodes = drill.nodes();
+        drill.kill_both();
+        if back_end == BackEnd::Nftables {
+            // With the tool its bridge goes, and with that every node's link, by which the system tells whose it is.
+            until("the links have gone", || scan(&drill.run).unwrap().is_empty());
+        }
+        assert!(nodes.iter().all(lives), "they are deaf");
+        drill.heal();
+        until("no node is left", || !nodes.iter().any(lives));
+        // While namespaces are made, and nodes started.
+        for after_ms in [0..3, 3..10, 10..20, 20..40, 40..80] {
+            let mut drill = Drill::of_namespaces(back_end, HEARS);
+            drill.until("it had begun", |drill| drill.has_begun(1));
+            moments.wait(after_ms);
+            drill.kill_both();
+            drill.heal();
+        }
+        assert_eq!(drill_links(), Vec::<String>::new());
+    }
+}
+
+/// A paused node does not see its standard input close.
+#[test]
+fn of_a_drill_that_was_killed_while_a_node_was_paused_and_links_were_cut_nothing_stays() {
+    let _machine = shared();
+    let mut moments = Moments::from_printed_seed();
+    // Rules of the kernel, where there are any: other cuts are in the tool, and end with it.
+    let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
+    let scenario = SWITCHED.replace("BACK_END", back_end.name()) + CUT_AND_PAUSE;
+    for has_watchdog in [true, false] {
+        let mut drill = Drill::start(&scenario, None);
+        drill.until("a node was paused", Drill::is_paused);
+        let nodes = drill.nodes();
+        moments.wait(0..500);
+        if has_watchdog {
+            drill.tool.kill().unwrap();
+            drill.tool.wait().unwrap();
+            until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        } else {
+            drill.kill_both();
+            drill.heal();
+        }
+        until("no node is left", || !nodes.iter().any(lives));
+        assert_eq!((scan(&drill.run).unwrap(), drill_links()), (Vec::new(), Vec::new()));
+    }
+}

@@ -1,0 +1,65 @@
+//! What takes a fault back in `clusters/`, run against stand-ins for the programs that it calls: no real one is on its path.
+
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::Path;
+use std::process::Command;
+
+use crate::support::shared;
+
+const EXAMPLES: [&str; 3] = [
+    include_str!("../../clusters/ssh.toml"),
+    include_str!("../../clusters/docker.toml"),
+    include_str!("../../clusters/kubectl.toml"),
+];
+
+/// The fault is on while there is a file `on`. `FAILS`: `all`, or only the `undo`.
+const STAND_IN: &str = r#"#!/bin/sh
+case "${0##*/} $*" in
+    ssh*) exec sh -c "$4" ;;
+    sudo*) exec "$@" ;;
+    kubectl* | "docker run"*) shift 5; exec "$@" ;;
+    *.State.Running*) echo true; exit ;;
+esac
+[ "$FAILS" != all ] || exit 3
+case "${0##*/} $*" in
+    *.State.Paused*) [ -e on ] && echo true || echo false ;;
+    *MainPID*) [ -e on ] && echo 7 || echo 0 ;;
+    *"-S INPUT") [ ! -e on ] || echo "-A INPUT -m comment --comment drill-1 -j DROP" ;;
+    pgrep*) [ -e on ] ;;
+    *) [ "$FAILS" != undo ] && rm on ;;
+esac
+"#;
+
+fn install_stand_ins(folder: &Path) {
+    for name in ["ssh", "sudo", "kubectl", "docker", "systemctl", "iptables", "pgrep", "pkill"] {
+        std::fs::write(folder.join(name), STAND_IN).unwrap();
+        std::fs::set_permissions(folder.join(name), PermissionsExt::from_mode(0o755)).unwrap();
+    }
+    let path = std::env::var_os("PATH").unwrap();
+    for name in ["sh", "grep", "sed", "rm"] {
+        let real = std::env::split_paths(&path).map(|at| at.join(name)).find(|program| program.is_file()).unwrap();
+        symlink(real, folder.join(name)).unwrap();
+    }
+}
+
+#[test]
+fn what_takes_a_fault_back_can_be_run_twice_and_hides_no_failure() {
+    let _machine = shared();
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path();
+    install_stand_ins(root);
+    for example in EXAMPLES {
+        let file: toml::Table = toml::from_str(example).unwrap();
+        for name in ["resume", "heal"] {
+            let words = file["commands"][name].as_array().unwrap();
+            let line: Vec<String> = words.iter().map(|word| word.as_str().unwrap().replace("{from}", "1")).collect();
+            let succeeds = |fails: &str| {
+                let mut command = Command::new(root.join(&line[0]));
+                command.args(&line[1..]).current_dir(root).env("PATH", root).env("FAILS", fails).status().unwrap().success()
+            };
+            std::fs::write(root.join("on"), "").unwrap();
+            assert_eq!(["all", "undo", "nothing", "nothing"].map(succeeds), [false, false, true, true], "{line:?}");
+            assert!(!root.join("on").exists(), "{line:?}");
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! The drill tool at work, with real processes, disks, networks and control groups.
+//!
+//! The tests need the `stampede` program next to the tool, where `make test` builds it. Each one
+//! starts by taking `support::shared` or `support::exclusive`.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+#![allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
+
+mod support;
+
+mod cleanup;
+mod cluster_disks;
+mod cluster_examples;
+mod external_cluster;
+mod full_screen;
+mod installed;
+mod networks;
+mod real_drill;
+mod run_tool;
+mod scenarios_hold;
+mod sizing;

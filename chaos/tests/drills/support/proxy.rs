@@ -1,0 +1,64 @@
+//! Links on loopback that a command can cut: what node 1 sends to node 2 is kept back while there is a file `cut-1-2`.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
+
+/// Between two looks for the file.
+const LOOK_PAUSE: Duration = Duration::from_millis(10);
+
+/// All end with it.
+pub struct Relays {
+    folder: PathBuf,
+    runtime: Runtime,
+}
+
+impl Relays {
+    pub fn new(folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), runtime: Runtime::new().unwrap() }
+    }
+
+    /// Where `from` is to call `to`, which listens at `peer`.
+    pub fn dial(&self, from: usize, to: usize, peer: SocketAddr) -> SocketAddr {
+        let listener = self.runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).unwrap();
+        let address = listener.local_addr().unwrap();
+        let cuts = [format!("cut-{from}-{to}"), format!("cut-{to}-{from}")].map(|name| self.folder.join(name));
+        self.runtime.spawn(async move {
+            while let Ok((caller, _)) = listener.accept().await {
+                tokio::spawn(relay(caller, peer, cuts.clone()));
+            }
+        });
+        address
+    }
+}
+
+async fn relay(mut caller: TcpStream, peer: SocketAddr, [forth, back]: [PathBuf; 2]) -> io::Result<()> {
+    let mut node = TcpStream::connect(peer).await?;
+    caller.set_nodelay(true)?;
+    node.set_nodelay(true)?;
+    let ((from_caller, to_caller), (from_node, to_node)) = (caller.split(), node.split());
+    tokio::select! {
+        ended = carry(from_caller, to_node, &forth) => ended,
+        ended = carry(from_node, to_caller, &back) => ended,
+    }
+}
+
+async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, cut: &Path) -> io::Result<()> {
+    let mut bytes = vec![0; 1 << 16];
+    loop {
+        let count = from.read(&mut bytes).await?;
+        if count == 0 {
+            return Ok(());
+        }
+        while cut.exists() {
+            tokio::time::sleep(LOOK_PAUSE).await;
+        }
+        to.write_all(&bytes[..count]).await?;
+    }
+}

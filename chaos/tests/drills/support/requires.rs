@@ -1,0 +1,42 @@
+//! Probes for what a test needs of the machine. A test returns early if its probe says no.
+
+use std::path::Path;
+use std::process::Command;
+
+use stampede_chaos::scenario::BackEnd;
+use stampede_chaos::{disk, network, resources};
+
+use super::TOOL;
+
+/// Reports that a test is skipped because this machine lacks something.
+///
+/// # Panics
+/// With `CI=true`, where every test must run.
+pub fn skip(missing: &str) {
+    assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, but this machine lacks {missing}");
+    eprintln!("skipped: this machine lacks {missing}");
+}
+
+fn has(what: &str, probe: impl FnOnce(&Path) -> anyhow::Result<()>) -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    probe(folder.path()).inspect_err(|error| skip(&format!("{what}: {error:#}"))).is_ok()
+}
+
+/// Needs root and loop devices.
+pub fn has_disks() -> bool {
+    has("disks", |folder| disk::probe(folder, Path::new(TOOL)))
+}
+
+/// Needs root and the CPU and memory controllers.
+pub fn has_groups() -> bool {
+    has("control groups", |folder| resources::probe::groups(folder, Path::new(TOOL)))
+}
+
+/// Needs root, and TUN or nftables.
+pub fn has_network(back_end: BackEnd) -> bool {
+    has(back_end.name(), |folder| network::probe::probe(back_end, folder))
+}
+
+pub fn has_prometheus() -> bool {
+    has("prometheus (`make prometheus` installs it)", |_| Ok(Command::new("prometheus").arg("--version").output().map(drop)?))
+}

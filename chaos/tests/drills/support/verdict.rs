@@ -1,0 +1,29 @@
+//! Whether a run was safe. Its objectives depend on the machine's speed, so they are only printed.
+
+use std::path::Path;
+
+use stampede_chaos::history::{RunFacts, RunFolder};
+use stampede_chaos::undo::scan;
+use stampede_chaos::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
+
+/// What kept safety from holding, and what the run left on the machine; empty if all is well.
+pub fn broken(run: &Path) -> Vec<String> {
+    let folder = RunFolder::open(run).unwrap();
+    let exit = RunFacts::read(&folder).unwrap().exit.and_then(Exit::of);
+    if !matches!(exit, Some(Exit::Held | Exit::Violated | Exit::Inconclusive)) {
+        return vec![format!("{}: {}", run.display(), exit.map_or("it did not end", Exit::meaning))];
+    }
+    let verdict: Verdict = serde_json::from_slice(&std::fs::read(folder.verdict()).unwrap()).unwrap();
+    assert_eq!(verdict.schema, VERDICT_SCHEMA);
+    let mut broken = scan(run).unwrap();
+    let name = format!("{} seed {}", verdict.scenario, verdict.seed);
+    eprintln!("{name}: objectives {}", verdict.objectives_text());
+    if verdict.safety != Some(Ruling::Held) {
+        broken.push(format!("{name}: safety {}", verdict.safety_text()));
+        for finding in verdict.findings() {
+            let texts = finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive);
+            broken.extend(texts.map(|text| format!("{}: {text}", finding.id)));
+        }
+    }
+    broken
+}

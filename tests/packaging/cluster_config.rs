@@ -1,0 +1,109 @@
+//! The files of `cluster-config/` are good, and fit each other.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use stampede::operations::config::{Config, Sources, load, reference};
+use stampede::operations::exit::Code;
+
+fn folder() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
+}
+
+fn node(id: u64) -> Config {
+    let files = vec![folder().join("shared.toml"), folder().join(format!("node-{id}.toml"))];
+    let loaded = load(&Sources { files, ..Sources::default() }).unwrap();
+    assert_eq!(loaded.warnings, Vec::<String>::new());
+    loaded.config
+}
+
+#[test]
+fn each_node_listens_where_the_members_say_it_is() {
+    let mut metrics = BTreeSet::new();
+    for id in 1..=3 {
+        let config = node(id);
+        assert_eq!(config.node.id, id);
+        let member = config.cluster.members.iter().find(|member| member.id == id).unwrap();
+        assert_eq!(member.client, config.listen.client.to_string());
+        assert_eq!(member.peer, config.listen.peer.to_string());
+        assert_eq!(member.admin, Some(config.listen.admin.to_string()));
+        metrics.insert(config.listen.metrics.to_string());
+    }
+    let scraped = std::fs::read_to_string(folder().join("prometheus.yml")).unwrap();
+    assert_eq!(metrics.len(), 3);
+    assert!(metrics.iter().all(|address| scraped.contains(address)), "{scraped}");
+}
+
+#[test]
+fn the_published_key_is_a_key_and_says_that_it_is_none() {
+    let key = stampede::operations::serial_key::read(&node(1).serials.key_file).unwrap();
+    assert!(key.is_for_development);
+}
+
+#[test]
+fn every_exit_code_is_documented() {
+    let readme = std::fs::read_to_string(folder().join("README.md")).unwrap();
+    for code in Code::ALL {
+        assert!(readme.contains(&format!("\n| {} | ", code.number())), "{code:?}");
+    }
+}
+
+/// Set to write the file anew.
+const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
+
+#[test]
+fn every_key_is_explained_as_the_program_explains_it() {
+    let path = folder().join("keys.toml");
+    let made = format!("# Every key with its default: what `stampede config print` says. Made by a test.\n\n{}", reference());
+    if std::env::var_os(UPDATE).is_some() {
+        std::fs::write(&path, &made).unwrap();
+    }
+    let written = std::fs::read_to_string(&path).unwrap_or_default();
+    assert!(written == made, "{} is not what the code says: run this test with {UPDATE}=1", path.display());
+}
+
+#[test]
+fn every_key_says_what_breaks_if_it_is_wrong() {
+    for key in reference().split_terminator("\n\n") {
+        assert!(key.contains("\n# If wrong: "), "{key}");
+    }
+}
+
+#[test]
+fn the_samples_for_machines_and_containers_are_good_for_each_member() {
+    for (files, members) in [(&["systemd/shared.toml", "systemd/node.toml"][..], 5), (&["containers/cluster.toml"], 3)] {
+        for id in 1..=members {
+            let key = folder().join("dev-only-serial.key");
+            let flags = vec![format!("node.id={id}"), format!("serials.key_file={}", key.display())];
+            let files = files.iter().map(|file| folder().join(file)).collect();
+            let config = load(&Sources { files, flags, ..Sources::default() }).unwrap().config;
+            assert_eq!((config.node.id, config.cluster.members.len() as u64), (id, members));
+            assert_eq!(config.node.data_dir, PathBuf::from("/var/lib/stampede"));
+        }
+    }
+}
+
+#[test]
+fn no_file_is_without_a_test() {
+    let mut names: Vec<String> =
+        std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort();
+    let known = [
+        "README.md",
+        "compose.yml",
+        // tests/cluster/containers.rs
+        "containers",
+        "dev-only-serial.key",
+        "keys.toml",
+        // tests/packaging/monitoring
+        "monitoring",
+        "node-1.toml",
+        "node-2.toml",
+        "node-3.toml",
+        "prometheus.yml",
+        "shared.toml",
+        // tests/packaging/generated.rs
+        "systemd",
+    ];
+    assert_eq!(names, known);
+}

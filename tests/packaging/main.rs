@@ -1,0 +1,11 @@
+//! What ships with the program: its command line, generated files, sample configuration, monitoring
+//! rules and release build. None of these tests starts a cluster.
+#![allow(clippy::unwrap_used, unreachable_pub, reason = "a failed unwrap is a failed test")]
+
+mod support;
+
+mod cli_exit_codes;
+mod cluster_config;
+mod generated;
+mod monitoring;
+mod release;

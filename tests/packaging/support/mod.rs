@@ -1,0 +1,30 @@
+//! Helpers that run the program and the external tools that check its output.
+
+use std::process::{Command, Output};
+
+pub fn stampede(args: &[&str]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).output().unwrap()
+}
+
+/// Standard output followed by standard error.
+pub fn said(output: &Output) -> String {
+    [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
+}
+
+/// Runs an external tool. Returns `None` if it is not installed, and the test then skips its check.
+///
+/// # Panics
+/// If the tool is missing and `CI=true`, where every test must run.
+pub fn output_of(program: &str, args: &[&str]) -> Option<Output> {
+    let output = Command::new(program).args(args).output();
+    if let Err(error) = &output {
+        assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, but this machine lacks {program}: {error}");
+        eprintln!("skipped: this machine lacks {program}: {error}");
+    }
+    output.ok()
+}
+
+/// Whether an external tool is installed; see [`output_of`].
+pub fn has(program: &str) -> bool {
+    output_of(program, &["--version"]).is_some()
+}
