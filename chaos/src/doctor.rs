@@ -106,10 +106,18 @@ fn probe_network(links: scenario::BackEnd) -> anyhow::Result<()> {
     network::probe::probe(links, directory.path())
 }
 
+const HOW_TO_GET_CONTROLS: &str = "To get a build for drills, run `make build` in a checkout, or \
+    `cargo install --locked --git URL --profile dev --features drill-controls --root DIR stampede` with the repository's URL. \
+    Then pass it with --node-binary";
+
 fn probe_controls(node: &Path) -> anyhow::Result<()> {
     let output = Command::new(node).arg("version").stdin(Stdio::null()).output().with_context(|| node.display().to_string())?;
     let told = String::from_utf8_lossy(&output.stdout);
-    ensure!(told.contains(DRILL_CONTROLS), "{} was built without the feature drill-controls", node.display());
+    ensure!(
+        told.contains(DRILL_CONTROLS),
+        "{} was built without the feature drill-controls. {HOW_TO_GET_CONTROLS}",
+        node.display()
+    );
     Ok(())
 }
 
@@ -179,5 +187,9 @@ mod tests {
         let (scenario, _) = Scenario::load("clock-jump").unwrap();
         let told = missing(&scenario, Path::new("/bin/echo")).unwrap();
         assert!(told.contains("without the feature drill-controls"), "{told}");
+        assert!(
+            told.contains("`make build`") && told.contains("--features drill-controls") && told.contains("--node-binary"),
+            "{told}"
+        );
     }
 }

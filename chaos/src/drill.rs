@@ -8,16 +8,25 @@ use crate::history::{RunFacts, RunFolder};
 use crate::interrupt::Interrupt;
 use crate::judge::{self, Judgement};
 use crate::run::{self, Ended, Options};
+use crate::verdict::FailOn;
+
+/// Runs a drill in which safety and objectives must both hold.
+///
+/// # Errors
+/// As [`drill_failing_on`].
+pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
+    drill_failing_on(FailOn::Any, options, interrupt)
+}
 
 /// # Errors
 /// The tool or its surroundings failed: it says nothing of the system.
-pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
+pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
     let (folder, ended) = run::run(options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
     let judged = interrupt.unless(move || judge::judge(&of_run, &ended)).context("judging the run")?;
     let judgement = match judged {
-        Some(judgement) => judgement?,
+        Some(judgement) => judgement?.failing_on(fail_on, &left),
         None if left.is_empty() => judge::judge(&folder, &Ended::Interrupted)?,
         None => judge::judge(&folder, &Ended::LeftBehind(left))?,
     };

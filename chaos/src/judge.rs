@@ -10,7 +10,7 @@ use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
 use crate::recheck;
 use crate::run::{Aftermath, Ended};
 use crate::say;
-use crate::verdict::{Exit, Pause, Verdict};
+use crate::verdict::{Exit, FailOn, Pause, Verdict};
 
 /// What a run came to.
 #[derive(Debug)]
@@ -66,12 +66,14 @@ fn judge_complete(folder: &RunFolder, aftermath: &Aftermath) -> anyhow::Result<J
         Err(error) if aftermath.left_behind.is_empty() => return Err(error),
         Err(error) => Judgement { folder: Some(folder.root().to_owned()), ..Judgement::of_failure(&error) },
     };
-    // A broken invariant outranks what else went wrong, and a process that is left behind the rest.
-    if judgement.exit != Exit::Violated && !aftermath.left_behind.is_empty() {
-        judgement.exit = Exit::Residue;
-    }
+    judgement.exit = with_residue(judgement.exit, &aftermath.left_behind);
     judgement.reasons.extend(aftermath.left_behind.iter().cloned());
     Ok(judgement)
+}
+
+/// A broken invariant outranks what else went wrong, and a process that is left behind the rest.
+fn with_residue(exit: Exit, left_behind: &[String]) -> Exit {
+    if exit == Exit::Violated || left_behind.is_empty() { exit } else { Exit::Residue }
 }
 
 fn of_verdict(folder: &RunFolder, verdict: Verdict) -> Judgement {
@@ -88,8 +90,16 @@ fn of_verdict(folder: &RunFolder, verdict: Verdict) -> Judgement {
 /// # Errors
 /// It is no run's folder, or its files cannot be read.
 pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
+    recheck_failing_on(FailOn::Any, run)
+}
+
+/// [`recheck_and_print`], with the exit code that `fail_on` selects.
+///
+/// # Errors
+/// It is no run's folder, or its files cannot be read.
+pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
     let folder = RunFolder::open(run)?;
-    let judgement = of_verdict(&folder, recheck::recheck(&folder)?);
+    let judgement = of_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
     judgement.print();
     Ok(judgement.exit)
 }
@@ -100,6 +110,17 @@ impl Judgement {
     pub fn of_failure(error: &anyhow::Error) -> Self {
         let reasons = vec![format!("{error:#}")];
         Self { exit: Exit::ToolFailed, violated: Vec::new(), reasons, folder: None, verdict: None }
+    }
+
+    /// Sets the exit code from the verdicts that `fail_on` selects.
+    pub(crate) fn failing_on(mut self, fail_on: FailOn, left_behind: &[String]) -> Self {
+        if let Some(verdict) = &self.verdict {
+            self.exit = with_residue(verdict.exit_on(fail_on), left_behind);
+            if verdict.exit_on(fail_on) != verdict.exit() {
+                self.reasons.push("objectives do not affect the exit code (--fail-on safety)".to_owned());
+            }
+        }
+        self
     }
 
     /// One line.
@@ -133,6 +154,7 @@ fn print_verdict(verdict: &Verdict) {
         let state = match (finding.violations, finding.inconclusive.is_empty()) {
             (0, true) => "held".to_owned(),
             (0, false) => "unsure".to_owned(),
+            (count, _) if finding.only_missed_objectives() => format!("objective missed {count} times"),
             (count, _) => format!("BROKEN {count} times"),
         };
         say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
@@ -145,7 +167,13 @@ fn print_verdict(verdict: &Verdict) {
         print_violations(&failure.shown);
     }
     say!("");
-    say!("verdict {}", verdict.verdict.word());
+    say!("safety      {}", verdict.safety_text());
+    say!("objectives  {}", verdict.objectives_text());
+    say!("");
+    say!("verdict {}", verdict.headline());
+    if let Some(sizing) = verdict.sizing {
+        say!("load    {sizing}");
+    }
     say!(
         "orders  {} issued, {} orders/s over the {} s of traffic",
         verdict.orders_issued,
@@ -183,6 +211,14 @@ mod tests {
         let judgement = judge(&run, &Ended::Complete(Aftermath { left_behind, ..Aftermath::default() })).unwrap();
         assert_eq!(judgement.exit, Exit::Residue);
         assert!(judgement.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", judgement.reasons);
+    }
+
+    #[test]
+    fn only_a_violation_that_fails_the_run_outranks_residue() {
+        let left = ["node 2 still runs".to_owned()];
+        assert_eq!(with_residue(Exit::Violated, &left), Exit::Violated);
+        assert_eq!(with_residue(Exit::Held, &left), Exit::Residue);
+        assert_eq!(with_residue(Exit::Held, &[]), Exit::Held);
     }
 
     #[test]

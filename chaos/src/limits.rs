@@ -24,6 +24,9 @@ pub const PACE_BEGINS: Duration = Duration::from_secs(2);
 /// Buyers at once who find it out: of two thousand orders a second each takes half a second. Many more would be an overload
 /// themselves, and find too little.
 pub const PACE_BUYERS: u32 = 1_000;
+/// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and few enough that a
+/// cluster at 300 orders a second still answers each call within a typical deadline.
+pub const CAPACITY_PROBE_BUYERS: u32 = 200;
 /// The protocol's own bound.
 pub const STAMPS_PER_ORDER_MAX: u32 = 10_000;
 pub const ACCOUNTS_MAX: u32 = 10_000_000;

@@ -27,6 +27,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
         writeln!(text, "back end   {name}: {meaning}")?;
     }
     writeln!(text, "traffic    {} buyers, {} in the mean, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
+    if let Some(share) = traffic.capacity_share {
+        writeln!(text, "           at most; the run measures the cluster's capacity first, and sends {share} of it")?;
+    }
     writeln!(text, "phases     warm-up {}, faults {}, settle {}", phases.warm_up, phases.faults, phases.settle)?;
     writeln!(text, "faults     (the target is whoever has the role when the fault fires)")?;
     let plan = faults::plan::plan(scenario, seed);

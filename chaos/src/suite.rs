@@ -12,14 +12,15 @@ use anyhow::ensure;
 
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::doctor;
-use crate::drill::drill;
+use crate::drill::drill_failing_on;
 use crate::interrupt::Interrupt;
+use crate::judge::Judgement;
 use crate::limits;
 use crate::progress::Live;
 use crate::run;
 use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
-use crate::verdict::Exit;
+use crate::verdict::{Exit, FailOn, Objectives};
 
 pub struct Options {
     pub binaries: Binaries,
@@ -57,6 +58,8 @@ struct Planned<'a> {
 struct Done {
     what: String,
     exit: Exit,
+    /// `None` if the run was not checked.
+    objectives: Option<Objectives>,
 }
 
 /// Prints a line for each run; `Held` only if every one held. What this machine cannot run is *inconclusive*, and said.
@@ -64,6 +67,14 @@ struct Done {
 /// # Errors
 /// A scenario is not built in.
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
+    run_failing_on(FailOn::Any, options, interrupt)
+}
+
+/// [`run`], in which a run holds if the verdicts that `fail_on` selects do.
+///
+/// # Errors
+/// A scenario is not built in.
+pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for name in &options.scenarios {
         ensure!(BUILT_IN.iter().any(|(built_in, _)| built_in == name), "no scenario {name} is built in");
     }
@@ -76,26 +87,46 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
             None => can_run.push((scenario, text)),
             Some(missing) => {
                 say!("{name:<26} cannot run here: no {missing}");
-                not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive });
+                not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive, objectives: None });
             }
         }
     }
     let planned = |(scenario, text)| options.seeds().map(move |seed| Planned { scenario, text, seed });
     let all = can_run.iter().map(|(scenario, text)| (scenario, *text)).flat_map(planned);
     let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.scenario.alone);
-    let one_run = |one: Planned<'_>| one_run(&one, options, interrupt);
+    let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt);
     let mut done = side_by_side(beside, options.jobs, one_run);
     done.extend(side_by_side(alone, 1, one_run));
     if done.iter().any(|one| one.exit == Exit::Interrupted) {
         return Ok(Exit::Interrupted);
     }
     let runs = done.len();
+    print_objectives(&done);
     not_held.extend(done.into_iter().filter(|one| one.exit != Exit::Held));
     say!("{runs} runs in {} s, {} not held", start.elapsed().as_secs(), not_held.len());
-    for Done { what, exit } in &not_held {
+    for Done { what, exit, .. } in &not_held {
         say!("  {what}: {}", exit.meaning());
     }
     Ok(worst(not_held.iter().map(|one| one.exit)))
+}
+
+fn print_objectives(done: &[Done]) {
+    let checked = || done.iter().filter_map(|one| Some((&one.what, one.objectives?)));
+    let not_met: Vec<_> = checked().filter(|(_, objectives)| *objectives != Objectives::Met).collect();
+    say!("objectives met in {} of {} runs", checked().count() - not_met.len(), checked().count());
+    for (what, objectives) in not_met {
+        say!("  {what}: objectives {}", objectives.word());
+    }
+}
+
+/// One line on a run that passed, with the objectives that it did not meet.
+fn passed(judgement: &Judgement) -> String {
+    match (&judgement.verdict, &judgement.folder) {
+        (Some(verdict), Some(folder)) if verdict.only_objectives_failed().is_some() => {
+            format!("safety held, objectives {} ({})", verdict.objectives_text(), folder.display())
+        }
+        _ => "held".to_owned(),
+    }
 }
 
 /// Of runs that did not hold. A broken invariant outranks all else, and what is left behind the rest.
@@ -123,17 +154,19 @@ fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + 
     done.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn one_run(one: &Planned<'_>, options: &Options, interrupt: &Interrupt) -> Done {
+fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> Done {
     let (name, seed, begun) = (&one.scenario.name, one.seed, Instant::now());
-    let command = format!("stampede-chaos run {name} --seed {seed}");
+    let command = format!("stampede-chaos run {name} --seed {seed}{}", fail_on.flag());
     let (scenario, text) = (one.scenario.clone(), one.text.to_owned());
     let nodes = Nodes::Started(options.binaries.clone());
     let options = run::Options { scenario, text, seed, out: None, nodes, live: Live::Nothing, metrics: None, command };
-    let (exit, told) = match drill(&options, interrupt) {
+    let result = drill_failing_on(fail_on, &options, interrupt);
+    let objectives = result.as_ref().ok().and_then(|(_, judgement)| judgement.verdict.as_ref()?.objectives);
+    let (exit, told) = match result {
         Ok((folder, judgement)) if judgement.exit == Exit::Held => {
             // Dozens of runs: what the nodes stored would fill the disk.
             let kept = remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
-            (judgement.exit, format!("held{kept}"))
+            (judgement.exit, format!("{}{kept}", passed(&judgement)))
         }
         Ok((_, judgement)) => (judgement.exit, judgement.summary()),
         Err(error) => (Exit::ToolFailed, format!("{error:#}")),
@@ -141,7 +174,7 @@ fn one_run(one: &Planned<'_>, options: &Options, interrupt: &Interrupt) -> Done 
     if exit != Exit::Interrupted {
         say!("{name:<26} seed {seed:<3} {:>4} s  {told}", begun.elapsed().as_secs());
     }
-    Done { what: format!("{name} seed {seed}"), exit }
+    Done { what: format!("{name} seed {seed}"), exit, objectives }
 }
 
 #[cfg(test)]
@@ -180,7 +213,7 @@ mod tests {
     }
 
     fn done(number: usize, exit: Exit) -> Done {
-        Done { what: number.to_string(), exit }
+        Done { what: number.to_string(), exit, objectives: None }
     }
 
     #[test]

@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 use super::idempotence::NaturalId;
 use super::timeline::{self, Acknowledged, MS};
-use super::{Case, Evidence, Finding, Replay, Violation, lateness};
+use super::{Case, Evidence, Finding, ObjectiveResults, Replay, Violation, lateness};
 use crate::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
 use crate::hash::Map;
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
@@ -36,17 +36,24 @@ pub struct Failure2024 {
     /// Why nothing can be concluded.
     #[serde(default)]
     pub inconclusive: Vec<String>,
+    #[serde(default)]
+    pub objectives: ObjectiveResults,
 }
 
 impl Failure2024 {
-    fn of(finding: Finding, shown_by: &[&str], provoked: &[String]) -> Self {
-        let finding = match provoked.contains(&finding.id) {
-            true => finding.unsure_if_empty("its scenario provokes this failure, and the run was never in its way"),
-            false => finding,
-        };
-        let Finding { id, name, checked, violations, shown, inconclusive, .. } = finding.conclude();
+    fn of(mut finding: Finding, shown_by: &[&str], provoked: &[String]) -> Self {
+        const NOT_TRIED: &str = "its scenario provokes this failure, and the run was never in its way";
+        if provoked.contains(&finding.id) {
+            if finding.id != FailureOf2024::Unreachable.name() {
+                finding = finding.unsure_if_empty(NOT_TRIED);
+            } else if finding.checked == 0 && finding.violations == 0 {
+                // Whether a write gets through during a short outage depends on the speed of the election.
+                finding.unmeasured(format!("there was nothing to check: {NOT_TRIED}"));
+            }
+        }
+        let Finding { id, name, checked, violations, shown, inconclusive, objectives, .. } = finding.conclude();
         let shown_by = shown_by.iter().map(|id| (*id).to_owned()).collect();
-        Self { name: id, what: name, shown_by, checked, violations, shown, inconclusive }
+        Self { name: id, what: name, shown_by, checked, violations, shown, inconclusive, objectives }
     }
 
     /// As an invariant's, with the failure's name for its id.
@@ -55,6 +62,7 @@ impl Failure2024 {
         let mut finding = Finding::new(&self.name, &self.what);
         (finding.checked, finding.violations) = (self.checked, self.violations);
         (finding.shown, finding.inconclusive) = (self.shown.clone(), self.inconclusive.clone());
+        finding.objectives = self.objectives.clone();
         finding
     }
 
@@ -65,6 +73,7 @@ impl Failure2024 {
             (0, false, _) => "unsure".to_owned(),
             (0, true, 0) => "not tried".to_owned(),
             (0, true, _) => "never".to_owned(),
+            (count, ..) if count == self.objectives.violations => format!("too slow {count} times"),
             (count, ..) => format!("{count} TIMES"),
         }
     }
@@ -326,12 +335,8 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
                 continue;
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
-            match lateness::tool_was_late(evidence, judged.clone()) {
-                Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
-                None => {
-                    finding.violated(&tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect::<Vec<_>>(), None, || why)
-                }
-            }
+            let ops: Vec<u64> = tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect();
+            finding.missed_unless(lateness::tool_was_late(evidence, judged.clone()), &ops, why);
         }
     }
 }
@@ -340,6 +345,7 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
 fn break_as(finding: &mut Finding, invariant: Option<&Finding>) {
     let Some(mut invariant) = invariant.cloned() else { return };
     invariant.inconclusive.clear();
+    invariant.objectives.inconclusive.clear();
     finding.merge(invariant);
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Violations that are kept word for word; all are counted.
+/// Texts that are kept, for safety and for objectives each, so that neither can push out the other.
+/// All violations are counted.
 const SHOWN_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +15,16 @@ pub struct Violation {
     pub ops: Vec<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_index: Option<u64>,
+}
+
+/// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput. Everything
+/// here is also in the finding's own fields of the same names; the rest of those concerns safety.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ObjectiveResults {
+    pub violations: u64,
+    /// The texts of the violations that are shown.
+    pub shown: Vec<String>,
+    pub inconclusive: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +38,8 @@ pub struct Finding {
     pub shown: Vec<Violation>,
     /// Why nothing can be concluded, even without a violation.
     pub inconclusive: Vec<String>,
+    #[serde(default)]
+    pub objectives: ObjectiveResults,
     /// How many things nothing can be concluded of, by what they are.
     #[serde(skip)]
     doubts: BTreeMap<String, u64>,
@@ -41,17 +54,68 @@ impl Finding {
         Self { id: id.into(), name: name.into(), ..Self::default() }
     }
 
+    /// Records a safety violation.
     pub fn violated(&mut self, ops: &[u64], log_index: Option<u64>, text: impl FnOnce() -> String) {
         self.violations += 1;
-        if self.shown.len() < SHOWN_MAX {
-            self.shown.push(Violation { text: text(), ops: ops.to_vec(), log_index });
+        self.show(false, || Violation { text: text(), ops: ops.to_vec(), log_index });
+    }
+
+    /// Records a missed objective: a bound that a correct system can exceed on a slow machine.
+    pub fn missed(&mut self, ops: &[u64], text: String) {
+        self.violations += 1;
+        self.objectives.violations += 1;
+        self.show(true, || Violation { text, ops: ops.to_vec(), log_index: None });
+    }
+
+    fn show(&mut self, is_objective: bool, violation: impl FnOnce() -> Violation) {
+        let objectives_shown = self.objectives.shown.len();
+        let shown = if is_objective { objectives_shown } else { self.shown.len() - objectives_shown };
+        if shown < SHOWN_MAX {
+            let violation = violation();
+            self.objectives.shown.extend(is_objective.then(|| violation.text.clone()));
+            self.shown.push(violation);
         }
     }
 
+    /// Records why safety cannot be confirmed.
     pub fn unsure(&mut self, why: impl Into<String>) {
-        if self.inconclusive.len() < SHOWN_MAX {
+        if self.inconclusive.len() - self.objectives.inconclusive.len() < SHOWN_MAX {
             self.inconclusive.push(why.into());
         }
+    }
+
+    /// Records why an objective can be called neither met nor missed.
+    pub fn unmeasured(&mut self, why: impl Into<String>) {
+        if self.objectives.inconclusive.len() < SHOWN_MAX {
+            let why = why.into();
+            self.objectives.inconclusive.push(why.clone());
+            self.inconclusive.push(why);
+        }
+    }
+
+    /// Records a bound that was exceeded: missed, unless the tool or the machine gives an `excuse`.
+    pub(super) fn missed_unless(&mut self, excuse: Option<String>, ops: &[u64], why: String) {
+        match excuse {
+            Some(excuse) => self.unmeasured(format!("{why}; but {excuse}")),
+            None => self.missed(ops, why),
+        }
+    }
+
+    /// The violations that are not missed objectives.
+    #[must_use]
+    pub fn safety_violations(&self) -> u64 {
+        self.violations.saturating_sub(self.objectives.violations)
+    }
+
+    #[must_use]
+    pub fn is_safety_inconclusive(&self) -> bool {
+        self.inconclusive.len() > self.objectives.inconclusive.len()
+    }
+
+    /// Whether it has violations, and all of them are missed objectives.
+    #[must_use]
+    pub fn only_missed_objectives(&self) -> bool {
+        self.violations > 0 && self.safety_violations() == 0
     }
 
     /// Nothing can be concluded of `count` things; it reads "{count} {what}".
@@ -72,11 +136,15 @@ impl Finding {
     pub fn merge(&mut self, other: Self) {
         self.checked += other.checked;
         self.violations += other.violations;
-        self.shown.extend(other.shown);
-        self.shown.truncate(SHOWN_MAX);
+        self.objectives.violations += other.objectives.violations;
+        for violation in other.shown {
+            self.show(other.objectives.shown.contains(&violation.text), || violation);
+        }
         for why in other.inconclusive {
-            if !self.inconclusive.contains(&why) {
-                self.unsure(why);
+            match (self.inconclusive.contains(&why), other.objectives.inconclusive.contains(&why)) {
+                (true, _) => {}
+                (false, true) => self.unmeasured(why),
+                (false, false) => self.unsure(why),
             }
         }
         other.doubts.iter().for_each(|(what, count)| self.doubt(*count, what));
@@ -134,6 +202,41 @@ mod tests {
         let mut many = Finding::new("V1", "");
         (0..=SHOWN_MAX).for_each(|nth| many.unsure(nth.to_string()));
         assert_eq!(many.inconclusive.len(), SHOWN_MAX);
+    }
+
+    #[test]
+    fn any_number_of_timing_results_cannot_hide_a_safety_result() {
+        let noisy = || {
+            let mut finding = Finding::new("V14", "");
+            for nth in 0..2 * SHOWN_MAX {
+                finding.missed(&[], format!("slow {nth}"));
+                finding.unmeasured(format!("too few {nth}"));
+            }
+            finding
+        };
+        let record_safety = |mut finding: Finding| {
+            finding.violated(&[], None, || "lost".into());
+            finding.unsure("a gap");
+            finding
+        };
+        assert!(noisy().only_missed_objectives() && !noisy().is_safety_inconclusive());
+        let mut merged = noisy();
+        merged.merge(record_safety(noisy()));
+        for finding in [record_safety(noisy()), merged] {
+            assert_eq!((finding.safety_violations(), finding.is_safety_inconclusive()), (1, true));
+            assert_eq!(finding.shown.last().map(|shown| shown.text.as_str()), Some("lost"));
+            assert_eq!((finding.objectives.shown.len(), finding.objectives.inconclusive.len()), (SHOWN_MAX, SHOWN_MAX));
+        }
+    }
+
+    #[test]
+    fn merging_keeps_timing_results_out_of_safety() {
+        let mut timing = Finding::new("V12", "");
+        timing.missed(&[1], "slow".into());
+        timing.unmeasured("too few");
+        let mut merged = Finding::new("V12", "");
+        merged.merge(timing.clone());
+        assert_eq!(merged, timing);
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use super::timeline::{Acknowledged, MS, arrivals_end};
+use super::timeline::{Acknowledged, MS, arrivals_end, arrivals_start};
 use super::{Evidence, Finding, lateness, recovery};
 use crate::evidence::{Asked, Known, Moment};
 use crate::hash::Map;
@@ -28,7 +28,7 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
     // Runs of earlier versions ask for nothing.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
     let Some(quick_ns) = recovery::quick_ns(evidence, writes) else {
-        finding.unsure("too little was written before the first fault to say what is quick");
+        finding.unmeasured("too little was written before the first fault to say what is quick");
         return finding;
     };
     let is_healed = |fault: u32, node: u16| at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node));
@@ -42,7 +42,13 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
     for (asked, what) in [(Asked::NewOrder, "orders"), (Asked::Payment, "payments")] {
         let served = |came| Served::of(evidence, asked, came, quick_ns);
-        compare(evidence, &served(0..first_ns), (served(from_ns..until_ns), from_ns..until_ns), what, &mut finding);
+        compare(
+            evidence,
+            &served(arrivals_start(evidence)..first_ns),
+            (served(from_ns..until_ns), from_ns..until_ns),
+            what,
+            &mut finding,
+        );
     }
     finding
 }
@@ -50,7 +56,7 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
 fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range<u64>), what: &str, finding: &mut Finding) {
     if before.asked < ASKED_MIN || after.asked < ASKED_MIN {
         let (then, now) = (before.asked, after.asked);
-        finding.unsure(format!(
+        finding.unmeasured(format!(
             "{then} {what} came before the first fault and {now} some time after the last: too few to compare"
         ));
         return;
@@ -62,10 +68,7 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     let (now, then) = (after.share() * 100.0, before.share() * 100.0);
     let why =
         format!("{now:.1} % of the {what} were answered in time some time after the last fault, {then:.1} % before the first");
-    match lateness::tool_was_late(evidence, window) {
-        Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
-        None => finding.violated(&after.late, None, || why),
-    }
+    finding.missed_unless(lateness::tool_was_late(evidence, window), &after.late, why);
 }
 
 /// Of what was first asked in some time.

@@ -48,6 +48,7 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
     let right_ns: BTreeSet<u64> = sent().filter(is_right).map(|call| call.known_ns).collect();
     let what = if is_order { "new order was refused for want of room" } else { "payment was taken" };
     let mut has_shown = right_ns.range(during.clone()).next().is_some();
+    let mut was_slow = false;
     for call in sent() {
         let within = call.invoked_ns..due_ns(call.invoked_ns, bound_ms);
         if within.end > during.end {
@@ -60,10 +61,10 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
                 .violated(&[call.op.into()], None, || format!("fault {fault}: a new order was taken while no disk had room"));
         } else if right_ns.range(within.start..=within.end).next().is_none() {
             let why = format!("fault {fault}: no {what} for {bound_ms} ms");
-            return match tool_was_late(evidence, within) {
-                Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
-                None => finding.violated(&[call.op.into()], None, || why),
-            };
+            // Later calls are still checked: an order that is taken must not hide behind a slow answer.
+            if !std::mem::replace(&mut was_slow, true) {
+                finding.missed_unless(tool_was_late(evidence, within), &[call.op.into()], why);
+            }
         }
     }
     if !has_shown {

@@ -47,7 +47,7 @@ mod watched;
 pub mod witness;
 
 pub use crate::evidence::Evidence;
-pub use finding::{Finding, Violation};
+pub use finding::{Finding, ObjectiveResults, Violation};
 pub use lots::{Case, OfLots};
 pub use replay::Replay;
 

@@ -87,13 +87,11 @@ fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
         let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered, at the run's best {peak_per_s}");
         let counted = counted(&surge);
         let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
-        match tool_was_late(evidence, counted).filter(|_| is_explained) {
-            Some(excuse) => finding.unsure(format!("{why}; but {excuse}")),
-            None => finding.violated(&[], None, || why),
-        }
+        finding.missed_unless(tool_was_late(evidence, counted).filter(|_| is_explained), &[], why);
     }
     if has_shed && offered_per_s < OVERLOAD * peak_per_s {
-        finding.unsure(format!("{offered_per_s} orders/s were offered where {peak_per_s} were issued: that is no overload"));
+        finding
+            .unmeasured(format!("{offered_per_s} orders/s were offered where {peak_per_s} were issued: that is no overload"));
     }
 }
 

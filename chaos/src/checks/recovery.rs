@@ -1,6 +1,8 @@
 //! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
 //! Nor do they stop later for longer than the first (`pauses.rs`), and without room on any disk they are answered within it (`low_disks.rs`).
 //!
+//! Those bounds are objectives. That a majority is healthy again, and that every node takes a write after the heal, is safety.
+//!
 //! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
 //! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
 
@@ -9,7 +11,7 @@ use std::ops::Range;
 
 use super::damage::SIGKILL;
 use super::lateness::tool_was_late;
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, windows, without_majority};
+use super::timeline::{Acknowledged, MS, Window, arrivals_end, arrivals_start, windows, without_majority};
 use super::{Evidence, Finding, low_disks, pauses};
 use crate::evidence::{Known, Moment};
 use crate::figures::percentile;
@@ -54,10 +56,10 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     }
     finding.checked += recovering.len() as u64 + latencies;
     if recovering.is_empty() && !windows.is_empty() {
-        finding.unsure("no fault left time enough to break bounds.first_success of the scenario");
+        finding.unmeasured("no fault left time enough to break bounds.first_success of the scenario");
     }
     if latencies == 0 && !windows.is_empty() {
-        finding.unsure("no fault left time enough, or writes enough, to break bounds.p99_back of the scenario");
+        finding.unmeasured("no fault left time enough, or writes enough, to break bounds.p99_back of the scenario");
     }
     for (fault, pause) in pauses::too_long(evidence, writes, &windows, recovering) {
         let (pause_ms, bound_ms) = ((pause.end - pause.start) / MS, bounds.first_success_ms);
@@ -90,10 +92,7 @@ pub(super) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
 
 /// A bound was broken: by the system, if the tool itself was in time `during` it.
 fn late(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
-    match tool_was_late(evidence, during) {
-        Some(excuse) => finding.unsure(format!("fault {fault}: {why}; but {excuse}")),
-        None => finding.violated(&[], None, || format!("fault {fault}: {why}")),
-    }
+    finding.missed_unless(tool_was_late(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
 /// What counts as back at the baseline. `None`: there were no faults, or too few writes before them.
@@ -101,11 +100,16 @@ pub(super) fn quick_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u
     baseline(evidence, writes).map(|baseline_ns| quick(baseline_ns, &evidence.facts.bounds))
 }
 
-/// The 99th percentile before the first fault.
+/// The 99th percentile from the warm-up to the first fault.
 fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
     let first_fault =
         evidence.faults.iter().filter(|event| event.stage == FaultStage::Injected).map(|event| event.at_ns).min()?;
-    p99(writes.iter().filter(|write| write.returned_ns < first_fault).map(Acknowledged::latency_ns).collect())
+    let from_ns = arrivals_start(evidence);
+    p99(writes
+        .iter()
+        .filter(|write| write.invoked_ns >= from_ns && write.returned_ns < first_fault)
+        .map(Acknowledged::latency_ns)
+        .collect())
 }
 
 #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a latency, scaled")]

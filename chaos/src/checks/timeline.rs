@@ -59,6 +59,12 @@ pub fn issues(ops: &[Op]) -> Vec<u64> {
     issues.into_values().collect()
 }
 
+/// When the warm-up began. Earlier calls belong to the capacity probe, which saturates the cluster
+/// on purpose, so their latency is no baseline.
+pub(crate) fn arrivals_start(evidence: &Evidence) -> u64 {
+    evidence.phase_start(Phase::WarmUp).unwrap_or(0)
+}
+
 /// Until when somebody would have noticed that nothing works: the last arrival of a buyer, for arrivals wait for nobody.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {

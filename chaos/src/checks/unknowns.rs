@@ -80,10 +80,13 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         };
         match known.min_by_key(|(known_ns, _)| *known_ns).map(took) {
             Some(took_ns) if took_ns <= bound_ns => {}
-            Some(took_ns) => finding.violated(&[op.id()], None, || {
+            Some(took_ns) => {
                 let (took_ms, bound_ms) = (took_ns / MS, bound_ns / MS);
-                format!("it became known {took_ms} ms after the heal, its end and the question, the bound is {bound_ms} ms")
-            }),
+                let why = format!(
+                    "it became known {took_ms} ms after the heal, its end and the question, the bound is {bound_ms} ms"
+                );
+                finding.missed(&[op.id()], why);
+            }
             None if asked.len() > 1 => {
                 finding.unsure(format!("op {} stayed unknown: it was asked about and nothing answered", op.id()))
             }

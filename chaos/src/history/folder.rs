@@ -7,6 +7,7 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -162,9 +163,32 @@ pub struct RunFacts {
     /// Of the tool and of the nodes' program, by name: version, revision, and what else a build says of itself.
     #[serde(default)]
     pub versions: BTreeMap<String, String>,
+    /// Absent if the scenario fixed its rate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sizing: Option<Sizing>,
     /// The plan as resolved from the seed; kept for people and for shrinking, not judged.
     #[serde(default)]
     pub plan: serde_json::Value,
+}
+
+/// How the load was scaled to the cluster's measured capacity. All rates are orders a second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sizing {
+    /// What the cluster issued during the capacity probe.
+    pub capacity_per_s: u32,
+    /// The mean rate of arrivals in this run.
+    pub orders_per_s: u32,
+    /// The scenario's upper limit, `traffic.orders`.
+    pub orders_per_s_max: u32,
+}
+
+impl fmt::Display for Sizing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { capacity_per_s, orders_per_s, orders_per_s_max } = *self;
+        let percent = (f64::from(orders_per_s) * 100.0 / f64::from(capacity_per_s.max(1))).round();
+        write!(f, "{orders_per_s} orders/s on average, {percent} % of the measured capacity of {capacity_per_s} orders/s")?;
+        write!(f, " (the scenario allows up to {orders_per_s_max})")
+    }
 }
 
 impl RunFacts {

@@ -21,7 +21,7 @@ pub mod writer;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use faults_on::FaultsOn;
-pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder};
+pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder, Sizing};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use payment_id::PaymentId;
 pub use reader::{HistoryError, HistoryReader};

@@ -35,7 +35,9 @@ fn anchor(finding: &Finding) -> String {
 }
 
 fn state(finding: &Finding) -> Markup {
-    let (class, word) = if finding.violations > 0 {
+    let (class, word) = if finding.only_missed_objectives() {
+        ("unsure", "objective missed")
+    } else if finding.violations > 0 {
         ("bad", Ruling::Violated.word())
     } else if finding.inconclusive.is_empty() {
         ("good", Ruling::Held.word())
@@ -61,6 +63,7 @@ pub(super) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
 fn violation(finding: &Finding, nth: usize, shown: &Violation, proof: &Proof) -> Markup {
     html! {
         li id=(proof::violation_anchor(&finding.id, nth)) {
+            @if finding.objectives.shown.contains(&shown.text) { span.unsure { "objective: " } }
             (shown.text)
             @if !shown.ops.is_empty() || shown.log_index.is_some() {
                 " "
@@ -94,8 +97,9 @@ pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
 
 fn happened(failure: &Failure2024) -> Markup {
     let is_good = failure.checked > 0 && failure.inconclusive.is_empty();
+    let class = if failure.finding().only_missed_objectives() { "unsure" } else { "bad" };
     html! {
-        @if failure.violations > 0 { a href={ "#" (anchor(&failure.finding())) } { span.bad { (grouped(failure.violations)) } } }
+        @if failure.violations > 0 { a href={ "#" (anchor(&failure.finding())) } { span class=(class) { (grouped(failure.violations)) } } }
         @else { span class=(if is_good { "good" } else { "unsure" }) { (failure.state()) } }
     }
 }

@@ -16,7 +16,7 @@ const SCRIPT: &str = include_str!("page.js");
 
 #[must_use]
 pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Pointed, verdict: &Verdict) -> String {
-    let title = format!("{}: {} (seed {})", verdict.verdict.word(), verdict.scenario, verdict.seed);
+    let title = format!("{}: {} (seed {})", verdict.headline(), verdict.scenario, verdict.seed);
     let page = html! {
         (DOCTYPE)
         html lang="en" {

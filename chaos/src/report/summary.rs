@@ -7,12 +7,15 @@ use crate::figures::{duration, float, grouped, wall_time};
 use crate::verdict::{Pause, Ruling, Verdict};
 
 pub(super) fn banner(verdict: &Verdict) -> Markup {
-    let word = verdict.verdict.word();
+    // Red is kept for safety: a missed objective has the colour of an open question.
+    let class = if verdict.only_objectives_failed().is_some() { Ruling::Inconclusive } else { verdict.verdict }.word();
     html! {
-        header class=(word) {
+        header class=(class) {
             p { (verdict.scenario) ", seed " (verdict.seed) }
-            h1 class=(word) { (word) }
+            h1 class=(class) { (verdict.headline()) }
             p { (reason(verdict)) }
+            p id="safety" { b { "Safety " } (verdict.safety_text()) }
+            p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
         }
     }
 }
@@ -23,6 +26,9 @@ fn reason(verdict: &Verdict) -> String {
         findings.iter().filter(|finding| of(finding)).map(|finding| finding.id.as_str()).collect()
     };
     match verdict.verdict {
+        _ if verdict.only_objectives_failed().is_some() => {
+            "Only timing is in question. A slow or busy machine can cause that, and so can a slow system.".to_owned()
+        }
         Ruling::Held => {
             let checked = verdict.invariants.iter().map(|finding| finding.checked).sum();
             format!("{} invariants held over {} checks.", verdict.invariants.len(), grouped(checked))
@@ -77,6 +83,7 @@ pub(super) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
             dt { "scenario" } dd { (verdict.scenario) }
             dt { "seed" } dd { (verdict.seed) }
             dt { "cluster" } dd { (nodes) " nodes" }
+            @if let Some(sizing) = verdict.sizing { dt { "load" } dd { (sizing) } }
             dt { "started" } dd { (wall_time(evidence.facts.started_at_ms)) }
             @if let Some(run_s) = verdict.run_s { dt { "duration" } dd { (run_s) " s" } }
             dt { "judged in" } dd { (duration(float(verdict.judged_in_ms))) }

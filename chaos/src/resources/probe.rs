@@ -61,8 +61,12 @@ pub fn descriptors(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     })
 }
 
-fn felt(else_why: &str, mut is_felt: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
-    let end = Instant::now() + limits::PROBE_LIMIT_FELT;
+fn felt(else_why: &str, is_felt: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
+    felt_within(limits::PROBE_LIMIT_FELT, else_why, is_felt)
+}
+
+fn felt_within(timeout: Duration, else_why: &str, mut is_felt: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
+    let end = Instant::now() + timeout;
     while !is_felt()? {
         ensure!(Instant::now() < end, "{else_why}");
         sleep(LOOK_PAUSE);
@@ -115,7 +119,7 @@ mod tests {
             Ok(looks.get() == nth)
         };
         assert!(felt("never", || nth(3)).is_ok());
-        let error = felt("a process is let at a processor as often as it wants", || Ok(false)).unwrap_err();
+        let error = felt_within(Duration::ZERO, "a process is let at a processor as often as it wants", || Ok(false)).unwrap_err();
         assert!(error.to_string().contains("as often as it wants"), "{error}");
     }
 }

@@ -22,7 +22,7 @@ use crate::collect::{self, EventTail, LogFile, LogTail};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
-use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder};
+use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder, Sizing};
 use crate::limits;
 use crate::operator;
 use crate::progress::Progress;
@@ -71,8 +71,12 @@ pub(super) async fn conduct(
     }
 
     let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
-    let scenario = &at_its_pace(options, &market, epoch_ms, progress).await.context("finding the cluster's pace")?;
+    let (scenario, sizing) =
+        &size_load(options, &market, epoch_ms, progress).await.context("measuring the cluster's capacity")?;
+    facts.sizing = *sizing;
+    facts.provoked = provoked(scenario);
     facts.plan["buyers"] = json!(scenario.buyers());
+    facts.write(folder).context("writing run.json")?;
     let mut aftermath = Aftermath::default();
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
     let refused = tokio::select! {
@@ -115,14 +119,29 @@ pub(super) async fn conduct(
     Ok(Ended::Complete(aftermath))
 }
 
-/// The scenario as it is on the machine at hand.
-async fn at_its_pace(options: &Options, market: &Arc<Market>, epoch_ms: u64, progress: &Progress) -> anyhow::Result<Scenario> {
+/// The scenario with its rate scaled to this cluster, and how it was scaled; unchanged if it fixes its rate.
+async fn size_load(
+    options: &Options,
+    market: &Arc<Market>,
+    epoch_ms: u64,
+    progress: &Progress,
+) -> anyhow::Result<(Scenario, Option<Sizing>)> {
     let scenario = &options.scenario;
-    if scenario.traffic.times_served.is_none() {
-        return Ok(scenario.clone());
+    if scenario.traffic.times_served.is_none() && scenario.traffic.capacity_share.is_none() {
+        return Ok((scenario.clone(), None));
     }
     progress.enter("pace");
-    Ok(scenario.where_served(pace::served(market, scenario, options.seed, epoch_ms).await?))
+    progress.say(&format!("measuring the cluster's capacity for {} s", limits::PACE_LASTS.as_secs()));
+    let capacity_per_s = pace::served(market, scenario, options.seed, epoch_ms).await?;
+    let sized = scenario.where_served(capacity_per_s);
+    let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
+    let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };
+    progress.say(&format!("load: {sizing}"));
+    Ok((sized, Some(sizing)))
+}
+
+fn provoked(scenario: &Scenario) -> Vec<String> {
+    scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()
 }
 
 fn told(unexpected: &UnexpectedExit) -> String {
@@ -141,7 +160,7 @@ fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: Stri
         serial_key: cluster.serial_key().to_owned(),
         bounds: scenario.judge_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
-        provoked: scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect(),
+        provoked: provoked(scenario),
         payments_shed: BTreeMap::new(),
         problems: Vec::new(),
         started_at_ms: epoch_ms,
@@ -149,6 +168,7 @@ fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: Stri
         stopped_by: None,
         command: options.command.clone(),
         versions: [("stampede-chaos".to_owned(), tool_version), ("stampede".to_owned(), node_version)].into(),
+        sizing: None,
         plan: json!({
             "buyers": scenario.buyers(),
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",

@@ -77,6 +77,7 @@ fn facts(run: &PastRun) -> Vec<Fact> {
     facts.extend(run.facts.versions.iter().map(|(program, version)| Fact::told(format!("build of {program}"), version)));
     facts.extend([Fact::told("exit", run.facts.exit), Fact::told("verdict", run.ruling())]);
     if let Some(verdict) = &run.verdict {
+        facts.extend([Fact::told("safety", verdict.safety), Fact::told("objectives", verdict.objectives)]);
         let findings = verdict.findings();
         facts.extend(findings.iter().map(|finding| Fact::told(format!("{} {}", finding.id, finding.name), state(finding))));
         facts.extend(figures(verdict));
@@ -102,6 +103,7 @@ fn figures(verdict: &Verdict) -> Vec<Fact> {
     let latency = verdict.latency_ms;
     let mut figures = vec![
         Fact::figure("orders/s", verdict.orders_per_s),
+        Fact::figure("measured capacity, orders/s", verdict.sizing.map(|sizing| sizing.capacity_per_s)),
         Fact::figure("latency p50, ms", latency.map(|latency| latency.p50)),
         Fact::figure("latency p99, ms", latency.map(|latency| latency.p99)),
         Fact::figure("latency max, ms", latency.map(|latency| latency.max)),

@@ -77,6 +77,11 @@ impl PastRun {
         self.verdict.as_ref().map_or("not judged", |verdict| verdict.verdict.word())
     }
 
+    /// As [`Self::ruling`], but it says so when only objectives failed.
+    fn headline(&self) -> String {
+        self.verdict.as_ref().map_or_else(|| self.ruling().to_owned(), Verdict::headline)
+    }
+
     /// With what the code means; `-`: the tool did not come to exit with one.
     #[must_use]
     pub fn exit(&self) -> String {

@@ -49,7 +49,10 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     for problem in &facts.problems {
         writeln!(text, "problem   {problem}")?;
     }
-    writeln!(text, "verdict   {}", run.ruling())?;
+    writeln!(text, "verdict   {}", run.headline())?;
+    if let Some(verdict) = &run.verdict {
+        writeln!(text, "          safety {}\n          objectives {}", verdict.safety_text(), verdict.objectives_text())?;
+    }
     writeln!(text, "exit      {}", run.exit())?;
     match &run.verdict {
         Some(verdict) => {
@@ -67,6 +70,9 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
 fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(run_s) = verdict.run_s {
         writeln!(text, "duration  {}, of it {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
+    }
+    if let Some(sizing) = verdict.sizing {
+        writeln!(text, "load      {sizing}")?;
     }
     writeln!(text, "orders    {} issued, {} orders/s", verdict.orders_issued, verdict.orders_per_s)?;
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
@@ -154,9 +160,12 @@ fn write_findings(text: &mut String, findings: &[Finding]) -> fmt::Result {
             writeln!(text, "unsure    {} {}: {why}", finding.id, finding.name)?;
         }
         if finding.violations > 0 {
-            writeln!(text, "BROKEN    {} {}: {} times", finding.id, finding.name, finding.violations)?;
+            let state = if finding.only_missed_objectives() { "missed" } else { "BROKEN" };
+            writeln!(text, "{state}    {} {}: {} times", finding.id, finding.name, finding.violations)?;
         }
-        for shown in finding.shown.iter().take(VIOLATIONS_SHOWN) {
+        let (timing, safety): (Vec<_>, Vec<_>) =
+            finding.shown.iter().partition(|shown| finding.objectives.shown.contains(&shown.text));
+        for shown in safety.into_iter().chain(timing).take(VIOLATIONS_SHOWN) {
             let ops: Vec<String> = shown.ops.iter().map(u64::to_string).collect();
             let index = shown.log_index.map(|index| format!(" [log entry {index}]")).unwrap_or_default();
             writeln!(text, "          {} [calls {}]{index}", shown.text, ops.join(" "))?;

@@ -45,6 +45,16 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         ensure!(traffic.arrivals == Arrivals::Surge, "traffic.times_served needs arrivals = \"surge\"");
         within("traffic.times_served", times, 1, limits::TIMES_SERVED_MAX)?;
     }
+    if let Some(share) = traffic.capacity_share {
+        ensure!(
+            traffic.times_served.is_none(),
+            "traffic.capacity_share and traffic.times_served both set the rate: remove one"
+        );
+        ensure!(
+            share.ppm() > 0,
+            "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of traffic.orders"
+        );
+    }
     within("traffic.stamps_per_order_min", traffic.stamps_per_order_min, 1, limits::STAMPS_PER_ORDER_MAX)?;
     within(
         "traffic.stamps_per_order_max",

@@ -241,6 +241,10 @@ impl Scenario {
             let mean = Rate::new(arrivals::mean_of_surge(per_s.saturating_mul(times)));
             paced.traffic.orders = mean.min(self.traffic.orders);
         }
+        if let Some(share) = self.traffic.capacity_share {
+            let mean = u64::from(per_s) * u64::from(share.ppm()) / u64::from(Share::WHOLE);
+            paced.traffic.orders = Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
+        }
         paced
     }
 

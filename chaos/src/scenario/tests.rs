@@ -125,6 +125,26 @@ fn a_surge_is_measured_by_what_the_cluster_serves_and_is_never_more_than_the_sce
 }
 
 #[test]
+fn capacity_share_scales_the_rate_up_to_the_scenarios_limit() {
+    let scenario = Scenario::parse(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"25%\"")).expect("valid");
+    let rates = [1, 400, 2_000, u32::MAX].map(|capacity| scenario.where_served(capacity).traffic.orders.per_second());
+    assert_eq!(rates, [1, 100, 500, 500]);
+    let (fixed, _) = Scenario::load("smoke").expect("built in");
+    assert_eq!(fixed.where_served(1), fixed);
+}
+
+#[test]
+fn capacity_share_is_refused_when_it_is_zero_above_all_or_ambiguous() {
+    let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"0%\""));
+    assert!(error.contains("traffic.capacity_share must be above 0%"), "{error}");
+    let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"101%\""));
+    assert!(error.contains("capacity_share"), "{error}");
+    let error =
+        error_of(&smoke_with("arrivals = \"steady\"", "arrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\""));
+    assert!(error.contains("both set the rate"), "{error}");
+}
+
+#[test]
 fn nodes_may_have_less_than_a_core_each_from_the_start() {
     let with = |cpu: &str| Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")));
     assert!(with("20%").expect("valid").needs_groups());

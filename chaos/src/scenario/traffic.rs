@@ -44,6 +44,10 @@ pub struct Traffic {
     /// Of a surge: at its highest it is so many times what the cluster served just before it. `orders` is then the most.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times_served: Option<u32>,
+    /// Scales the load to the machine: the mean rate is this share of the capacity that is measured before the warm-up.
+    /// `orders` is then the upper limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub capacity_share: Option<Share>,
     pub stamps_per_order_min: u32,
     pub stamps_per_order_max: u32,
     /// Buying accounts; orders are spread over them.

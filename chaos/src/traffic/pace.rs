@@ -1,4 +1,5 @@
-//! How many orders a second the cluster serves on the machine at hand, so that an overload is one on every machine.
+//! How many orders a second the cluster serves on the machine at hand, so that a rush fits it and an overload is one on
+//! every machine.
 //!
 //! Asked before the arrivals, by buyers of whom each comes as soon as another has left, so many at once that the cluster waits for none
 //! of them. They are as all others are, and judged as all others.
@@ -13,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::{Market, buyer, plan};
 use crate::history::HistoryClosed;
 use crate::limits;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Share, Span};
 
 /// Apart from the numbers of those who arrive.
 const FIRST_BUYER: u32 = 1 << 29;
@@ -23,11 +24,12 @@ const FIRST_BUYER: u32 = 1 << 29;
 /// # Errors
 /// None was issued, or the history can no longer be written.
 pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<u32> {
-    let scenario = Arc::new(scenario.clone());
+    let (scenario, concurrency) = probe_of(scenario);
+    let scenario = Arc::new(scenario);
     let next = Arc::new(AtomicU32::new(FIRST_BUYER));
     let end = Instant::now() + limits::PACE_LASTS;
     let mut buyers = JoinSet::new();
-    for _ in 0..limits::PACE_BUYERS {
+    for _ in 0..concurrency {
         let (market, scenario, next) = (Arc::clone(market), Arc::clone(&scenario), Arc::clone(&next));
         buyers.spawn(async move {
             while Instant::now() < end {
@@ -49,4 +51,22 @@ pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
     }
     ensure!(issued > 0, "the cluster issued nothing in {took_ms} ms, before anything was broken");
     u32::try_from(issued * 1_000 / took_ms.max(1)).context("more than a tool can offer")
+}
+
+/// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers, because
+/// V22 compares its goodput with the probe's. Otherwise buyers never pause, so that the result measures
+/// the cluster and not the scenario's think time.
+fn probe_of(scenario: &Scenario) -> (Scenario, u32) {
+    let mut probe = scenario.clone();
+    let traffic = &mut probe.traffic;
+    if traffic.capacity_share.is_none() {
+        return (probe, limits::PACE_BUYERS);
+    }
+    for pause in
+        [&mut traffic.think_time_max, &mut traffic.notice_delay_max, &mut traffic.repeat_delay_max, &mut traffic.void_delay_max]
+    {
+        *pause = Span::default();
+    }
+    traffic.shares.pay_late = Share::default();
+    (probe, limits::CAPACITY_PROBE_BUYERS)
 }

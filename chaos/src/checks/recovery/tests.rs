@@ -421,3 +421,12 @@ fn a_slow_sync_of_the_machine_excuses_the_window_that_it_reaches_into() {
     assert!(excuses(701, 300) && !excuses(700, 300));
     assert!(excuses(1_499, 300) && !excuses(1_500, 300));
 }
+
+#[test]
+fn capacity_probe_before_the_warm_up_is_no_baseline() {
+    let mut evidence = killed(0, |_| u64::MAX);
+    let writes = [vec![written(0, 400); WINDOW_WRITES_MIN], vec![written(600, 610); WINDOW_WRITES_MIN]].concat();
+    assert_eq!(baseline(&evidence, &writes), Some(400 * MS));
+    evidence.phases.push((500 * MS, crate::history::Phase::WarmUp));
+    assert_eq!(baseline(&evidence, &writes), Some(10 * MS));
+}

@@ -22,7 +22,7 @@ use stampede_chaos::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 
 const SEED: u64 = 7;
-const ORDERS: u32 = 3_000;
+const ORDERS: u32 = 1_000;
 const PER_ROUND: usize = 24;
 
 fn judged(run: &Run) -> Verdict {

@@ -1,5 +1,7 @@
 //! The verdict of a run: what `verdict.json` says and what the process exits with.
 
+mod gate;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::process::ExitCode;
@@ -15,7 +17,9 @@ use crate::checks::timeline::{self, Acknowledged, MS};
 use crate::checks::{Evidence, Finding, OfLots, Replay, coverage};
 use crate::evidence::{Ended, Moment};
 use crate::figures::{Spread, float, ms, percent, percentile, tenths};
-use crate::history::{Phase, Purpose};
+use crate::history::{Phase, Purpose, Sizing};
+
+pub use gate::{FailOn, Objectives};
 
 /// Of `verdict.json`. Fields are only ever added.
 pub const VERDICT_SCHEMA: u32 = 1;
@@ -109,13 +113,23 @@ impl Ruling {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Verdict {
     pub schema: u32,
+    /// Safety and objectives together.
     pub verdict: Ruling,
+    /// Nothing was lost, duplicated or wrong, and service came back. Absent in verdicts of older tools.
+    #[serde(default)]
+    pub safety: Option<Ruling>,
+    /// Recovery time, latency and goodput. Absent in verdicts of older tools.
+    #[serde(default)]
+    pub objectives: Option<Objectives>,
     pub scenario: String,
     pub seed: u64,
     /// Orders whose issue was acknowledged.
     pub orders_issued: u64,
     /// Those that were issued during the traffic, warm-up and faults, by its length.
     pub orders_per_s: f64,
+    /// `null` if the scenario fixed its rate.
+    #[serde(default)]
+    pub sizing: Option<Sizing>,
     /// How often each kind landed.
     pub faults: BTreeMap<String, u64>,
     pub leader_kills: u64,
@@ -228,13 +242,17 @@ impl Verdict {
         let orders_issued = issues.len() as u64;
         let leader_kills = timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
         let failures_2024 = failures_2024(evidence, replay, writes, of_lots.failures, &invariants);
+        let findings = all(&invariants, &failures_2024);
         Self {
             schema: VERDICT_SCHEMA,
-            verdict: judge(&all(&invariants, &failures_2024)),
+            verdict: judge(&findings),
+            safety: Some(gate::safety(&findings)),
+            objectives: Some(Objectives::of(&findings)),
             scenario: facts.scenario.clone(),
             seed: facts.seed,
             orders_issued,
             orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
+            sizing: facts.sizing,
             faults: coverage::faults_by_kind(evidence),
             leader_kills: leader_kills as u64,
             write_pause_ms: pause(timeline::write_pauses(evidence, writes)),
@@ -243,7 +261,7 @@ impl Verdict {
             goodput: goodput(evidence),
             footprints: growths(evidence),
             calls: calls(evidence),
-            latency_ms: latency(writes),
+            latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
             availability: traffic.and_then(|traffic| availability(evidence, writes, &traffic)),
@@ -261,6 +279,8 @@ impl Verdict {
         self.invariants = vec![finding];
         self.failures_2024.clear();
         self.verdict = judge(&self.invariants);
+        self.safety = Some(gate::safety(&self.invariants));
+        self.objectives = Some(Objectives::Inconclusive);
     }
 
     #[must_use]
@@ -302,8 +322,9 @@ fn pause(mut pauses_ns: Vec<u64>) -> Pause {
     Pause { median, max: pauses_ns.last().copied().map(ms), count: pauses_ns.len() as u64 }
 }
 
-fn latency(writes: &[Acknowledged]) -> Option<Latency> {
-    let mut latencies: Vec<u64> = writes.iter().map(Acknowledged::latency_ns).collect();
+fn latency(writes: &[Acknowledged], from_ns: u64) -> Option<Latency> {
+    let mut latencies: Vec<u64> =
+        writes.iter().filter(|write| write.invoked_ns >= from_ns).map(Acknowledged::latency_ns).collect();
     latencies.sort_unstable();
     let at = |percent| percentile(&latencies, percent).map(ms);
     Some(Latency { p50: at(50)?, p99: at(99)?, max: at(100)? })
@@ -379,6 +400,7 @@ mod tests {
                 violations,
                 shown: Vec::new(),
                 inconclusive: unsure.iter().map(|why| (*why).to_owned()).collect(),
+                objectives: crate::checks::ObjectiveResults::default(),
             };
             judge(&all(&[finding(0, false)], &[failure]))
         };

@@ -1,0 +1,157 @@
+//! The two verdicts of a run, safety and objectives, and which of them decides the exit code.
+//!
+//! Safety does not depend on how fast the machine is: nothing was lost, duplicated or wrong, and
+//! service came back. Objectives are the scenario's bounds on recovery time, latency and goodput,
+//! which a correct system can miss on a slow machine. A check counts towards safety unless it says
+//! otherwise (see [`Finding::missed`]), so a new check cannot be left out of the gate by accident.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Exit, Ruling, Verdict};
+use crate::checks::Finding;
+
+/// Which verdicts decide the exit code.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+pub enum FailOn {
+    /// Safety and objectives must both hold.
+    #[default]
+    Any,
+    /// Only safety must hold; objectives are still reported.
+    Safety,
+}
+
+impl FailOn {
+    /// What a command line needs to select it, with a leading space; empty for the default.
+    #[must_use]
+    pub const fn flag(self) -> &'static str {
+        match self {
+            Self::Any => "",
+            Self::Safety => " --fail-on safety",
+        }
+    }
+}
+
+/// The verdict on recovery time, latency and goodput.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Objectives {
+    Met,
+    Missed,
+    /// An objective could not be measured, or the machine was too slow to blame the system.
+    Inconclusive,
+}
+
+impl Objectives {
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Met => "met",
+            Self::Missed => "missed",
+            Self::Inconclusive => "inconclusive",
+        }
+    }
+
+    pub(super) fn of(findings: &[Finding]) -> Self {
+        if findings.iter().any(|finding| finding.objectives.violations > 0) {
+            Self::Missed
+        } else if findings.iter().any(|finding| !finding.objectives.inconclusive.is_empty()) {
+            Self::Inconclusive
+        } else {
+            Self::Met
+        }
+    }
+}
+
+/// A violation stands whatever else is missing. Safety holds only if every check was conclusive.
+pub(super) fn safety(findings: &[Finding]) -> Ruling {
+    if findings.iter().any(|finding| finding.safety_violations() > 0) {
+        Ruling::Violated
+    } else if findings.is_empty() || findings.iter().any(Finding::is_safety_inconclusive) {
+        Ruling::Inconclusive
+    } else {
+        Ruling::Held
+    }
+}
+
+impl Verdict {
+    /// The exit code under `fail_on`. A verdict without the two parts counts as a whole.
+    #[must_use]
+    pub fn exit_on(&self, fail_on: FailOn) -> Exit {
+        match (fail_on, self.safety) {
+            (FailOn::Safety, Some(safety)) => safety.exit(),
+            _ => self.exit(),
+        }
+    }
+
+    /// The objectives' verdict, if they alone keep the run from holding.
+    #[must_use]
+    pub fn only_objectives_failed(&self) -> Option<Objectives> {
+        self.objectives.filter(|objectives| self.safety == Some(Ruling::Held) && *objectives != Objectives::Met)
+    }
+
+    /// The result in a few words, which never lets a missed objective read like a lost order.
+    #[must_use]
+    pub fn headline(&self) -> String {
+        match self.only_objectives_failed() {
+            Some(objectives) => format!("safety held, objectives {}", objectives.word()),
+            None => self.verdict.word().to_owned(),
+        }
+    }
+
+    /// The safety verdict with the checks behind it, such as `violated: V2, paid-twice`.
+    #[must_use]
+    pub fn safety_text(&self) -> String {
+        match self.safety {
+            None => NOT_RECORDED.to_owned(),
+            Some(Ruling::Held) => "held: nothing was lost, duplicated or wrong, and service came back".to_owned(),
+            Some(Ruling::Violated) => self.with_ids("violated", |finding| finding.safety_violations() > 0),
+            Some(Ruling::Inconclusive) => self.with_ids("inconclusive", Finding::is_safety_inconclusive),
+        }
+    }
+
+    /// The objectives' verdict with the checks behind it, such as `missed: V14`.
+    #[must_use]
+    pub fn objectives_text(&self) -> String {
+        match self.objectives {
+            None => NOT_RECORDED.to_owned(),
+            Some(Objectives::Met) => "met: recovery time, latency and goodput are within the scenario's bounds".to_owned(),
+            Some(Objectives::Missed) => self.with_ids("missed", |finding| finding.objectives.violations > 0),
+            Some(Objectives::Inconclusive) => {
+                self.with_ids("inconclusive", |finding| !finding.objectives.inconclusive.is_empty())
+            }
+        }
+    }
+
+    fn with_ids(&self, word: &str, wanted: impl Fn(&Finding) -> bool) -> String {
+        let ids: Vec<String> = self.findings().into_iter().filter(wanted).map(|finding| finding.id).collect();
+        if ids.is_empty() { word.to_owned() } else { format!("{word}: {}", ids.join(", ")) }
+    }
+}
+
+const NOT_RECORDED: &str = "not recorded by the version that checked this run; `stampede-chaos recheck` adds it";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn both(record: impl FnOnce(&mut Finding)) -> (Ruling, Objectives) {
+        let mut finding = Finding::new("V14", "");
+        record(&mut finding);
+        let findings = [Finding::new("V1", ""), finding];
+        (safety(&findings), Objectives::of(&findings))
+    }
+
+    #[test]
+    fn each_kind_of_result_counts_towards_one_verdict_only() {
+        assert_eq!(both(|_| ()), (Ruling::Held, Objectives::Met));
+        assert_eq!(both(|finding| finding.violated(&[], None, String::new)), (Ruling::Violated, Objectives::Met));
+        assert_eq!(both(|finding| finding.unsure("a gap")), (Ruling::Inconclusive, Objectives::Met));
+        assert_eq!(both(|finding| finding.missed(&[], "slow".into())), (Ruling::Held, Objectives::Missed));
+        assert_eq!(both(|finding| finding.unmeasured("too few")), (Ruling::Held, Objectives::Inconclusive));
+    }
+
+    #[test]
+    fn safety_does_not_hold_when_nothing_was_checked() {
+        assert_eq!(safety(&[]), Ruling::Inconclusive);
+    }
+}

@@ -1,0 +1,84 @@
+//! Safety and objectives as a user sees them: exit code, summary, `verdict.json`, report and `show`.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::recovery::answer_late_after_the_last_kill;
+use super::*;
+
+/// The exit code and standard output.
+fn tool(command: &str, run: &Path, flags: &[&str]) -> (i32, String) {
+    let output = Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).arg(command).arg(run).args(flags).output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+}
+
+fn verdict_json(run: &Path) -> Value {
+    serde_json::from_slice(&fs::read(run.join("verdict.json")).unwrap()).unwrap()
+}
+
+fn verdicts(run: &Path) -> Value {
+    let verdict = verdict_json(run);
+    json!([verdict["verdict"], verdict["safety"], verdict["objectives"]])
+}
+
+fn written_run(alter: impl FnOnce(&mut Run)) -> (tempfile::TempDir, std::path::PathBuf) {
+    let (folder, mut run) = (tempfile::tempdir().unwrap(), clean(SEED, ORDERS, PER_ROUND));
+    alter(&mut run);
+    let path = run.write(&folder.path().join("run")).root().to_owned();
+    (folder, path)
+}
+
+#[test]
+fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
+    let (_folder, run) = written_run(answer_late_after_the_last_kill);
+    assert_eq!(tool("recheck", &run, &[]).0, 1);
+    assert_eq!(tool("recheck", &run, &["--fail-on", "any"]).0, 1);
+    let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
+    assert_eq!(code, 0, "{printed}");
+    for line in ["\nsafety      held", "\nobjectives  missed: V14", "\nverdict safety held, objectives missed"] {
+        assert!(printed.contains(line), "{printed}");
+    }
+    assert!(!printed.contains("BROKEN"), "{printed}");
+    assert_eq!(verdicts(&run), json!(["violated", "held", "missed"]));
+    let page = fs::read_to_string(run.join("report.html")).unwrap();
+    assert!(page.contains(">safety held, objectives missed</h1>") && !page.contains("<header class=\"violated\""));
+    let (_, shown) = tool("show", &run, &[]);
+    assert!(shown.contains("objectives missed: V14") && !shown.contains("BROKEN"), "{shown}");
+}
+
+#[test]
+fn a_safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
+    let (_folder, run) = written_run(|run| {
+        answer_late_after_the_last_kill(run);
+        written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
+    });
+    let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
+    assert_eq!(code, 1, "{printed}");
+    assert!(printed.contains("\nsafety      violated: V") && printed.contains("\nobjectives  missed: V14"), "{printed}");
+    assert_eq!(verdicts(&run), json!(["violated", "violated", "missed"]));
+    assert!(fs::read_to_string(run.join("report.html")).unwrap().contains("<header class=\"violated\""));
+}
+
+#[test]
+fn missing_evidence_in_a_slow_run_is_inconclusive_with_fail_on_safety() {
+    let (_folder, run) = written_run(|run| {
+        answer_late_after_the_last_kill(run);
+        run.facts.problems.push("node 2 ended by itself".into());
+    });
+    assert_eq!(tool("recheck", &run, &["--fail-on", "safety"]).0, 2);
+    assert_eq!(verdicts(&run), json!(["violated", "inconclusive", "missed"]));
+}
+
+#[test]
+fn a_verdict_without_the_two_parts_counts_as_a_whole() {
+    let (_folder, run) = written_run(answer_late_after_the_last_kill);
+    tool("recheck", &run, &[]);
+    let mut older = verdict_json(&run);
+    older.as_object_mut().unwrap().retain(|key, _| !matches!(key.as_str(), "safety" | "objectives"));
+    let older: Verdict = serde_json::from_value(older).unwrap();
+    assert_eq!((older.exit_on(FailOn::Safety), older.headline().as_str()), (Exit::Violated, "violated"));
+    assert!(older.safety_text().contains("recheck"));
+}

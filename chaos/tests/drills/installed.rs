@@ -1,0 +1,109 @@
+//! The archive of `make dist`: it is complete, and its programs work from an empty folder.
+//!
+//! The archive is made of the programs of this test build, or of those in the folder that
+//! `STAMPEDE_PROGRAMS` names, which is how `make install-check` tests release builds.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::support::{Killed, TOOL, exclusive, node_program, until};
+
+const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
+
+fn succeeds(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(output.status.success(), "{command:?}: {}\n{stdout}\n{stderr}", output.status);
+    stdout.into_owned()
+}
+
+/// The folder with the two programs to pack.
+fn programs(scratch: &Path) -> PathBuf {
+    if let Some(folder) = std::env::var_os("STAMPEDE_PROGRAMS") {
+        return folder.into();
+    }
+    // Compressing the debug information would take most of this test's time.
+    for (name, built) in PROGRAMS.into_iter().zip([node_program(), TOOL.into()]) {
+        succeeds(Command::new("strip").arg("-o").arg(scratch.join(name)).arg(built));
+    }
+    scratch.to_owned()
+}
+
+/// Packs the programs, then verifies and unpacks the archive as docs/install.md says. Returns the prefix.
+fn install(scratch: &Path) -> PathBuf {
+    let (dist, prefix) = (scratch.join("dist"), scratch.join("a prefix"));
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci/dist");
+    let archive = succeeds(Command::new(script).arg(programs(scratch)).arg(&dist));
+    let archive = archive.trim_end();
+    succeeds(Command::new("sha256sum").args(["--check", &format!("{archive}.sha256")]).current_dir(&dist));
+    fs::create_dir(&prefix).unwrap();
+    succeeds(Command::new("tar").args(["--extract", "--strip-components", "1", "--file", archive]).current_dir(&prefix));
+    succeeds(Command::new("sha256sum").args(["--check", "share/doc/stampede/SHA256SUMS"]).current_dir(&prefix));
+    prefix
+}
+
+fn assert_complete(prefix: &Path) {
+    let contains = |file: &str, text: &str| {
+        let content = fs::read(prefix.join("share").join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
+        assert!(String::from_utf8_lossy(&content).contains(text), "{file} lacks {text:?}");
+    };
+    for program in PROGRAMS {
+        contains(&format!("man/man1/{program}.1"), ".SH SYNOPSIS");
+        contains(&format!("bash-completion/completions/{program}"), "complete -F");
+        contains(&format!("zsh/site-functions/_{program}"), &format!("#compdef {program}"));
+        contains(&format!("fish/vendor_completions.d/{program}.fish"), &format!("complete -c {program}"));
+        contains("doc/stampede/SHA256SUMS", &format!("  bin/{program}\n"));
+    }
+    contains("man/man1/stampede-chaos-run.1", r"\-\-fail\-on");
+    contains("doc/stampede/LICENSE-MIT", "Permission is hereby granted");
+    contains("doc/stampede/LICENSE-APACHE", "Apache License");
+    contains("doc/stampede/THIRD-PARTY-LICENSES", "/rocksdb/LICENSE.Apache ====");
+    contains("doc/stampede/THIRD-PARTY-LICENSES", "==== tokio-");
+}
+
+/// Three nodes need 25 ports in a row. These are below the range that the kernel hands out.
+fn free_port_base() -> u16 {
+    let is_free = |base: &u16| (*base..base + 25).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok());
+    (8_700..9_400).step_by(100).find(is_free).expect("25 free ports in a row")
+}
+
+fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
+    let (base, printed) = (free_port_base(), scratch.join("demo.txt"));
+    let mut demo = command("stampede");
+    demo.args(["demo", "--port-base", &base.to_string()]).stdout(fs::File::create(&printed).unwrap()).stdin(Stdio::null());
+    let mut demo = Killed::spawn(&mut demo);
+    until("the demo prints what to try", || {
+        assert_eq!(demo.try_wait().unwrap(), None, "the demo exited");
+        fs::read_to_string(&printed).unwrap().contains("order place")
+    });
+    let mut place = command("stampede");
+    place.args(["order", "place", "--series", "CPN", "--quantity", "2", "-o", "json"]);
+    let placed = succeeds(place.env("STAMPEDE_SERVER", format!("127.0.0.1:{base}")));
+    assert!(placed.contains("order_id"), "{placed}");
+    kill(Pid::from_raw(demo.id() as i32), Signal::SIGTERM).unwrap();
+    assert_eq!(demo.wait().unwrap().code(), Some(0));
+}
+
+#[test]
+fn archive_is_complete_and_runs_the_demo_and_a_drill_from_an_empty_folder() {
+    let _machine = exclusive();
+    let (scratch, empty) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let prefix = install(scratch.path());
+    assert_complete(&prefix);
+    // Nothing of cargo's environment: it puts the build's libraries on the loader's path.
+    let command = |program: &str| {
+        let mut command = Command::new(prefix.join("bin").join(program));
+        command.env_clear().env("PATH", "/usr/bin:/bin").current_dir(empty.path());
+        command
+    };
+    demo_takes_an_order(command, scratch.path());
+
+    let printed = succeeds(command("stampede-chaos").args(["run", "smoke", "--seed", "1", "--fail-on", "safety"]));
+    assert!(printed.contains("\nsafety      held"), "{printed}");
+    eprintln!("{}", printed.lines().find(|line| line.starts_with("objectives")).unwrap());
+}

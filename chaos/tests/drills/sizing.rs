@@ -1,0 +1,83 @@
+//! `traffic.capacity_share`: a drill measures the cluster, scales its load to the result, and says so.
+
+use std::fs;
+use std::process::Command;
+
+use stampede_chaos::history::{RunFacts, RunFolder};
+use stampede_chaos::verdict::Verdict;
+
+use crate::support::{TOOL, exclusive, node_program};
+
+/// No machine serves this upper limit, and no election meets this bound on the first write.
+const SCENARIO: &str = r#"
+name = "sized"
+hypothesis = "a drill that fits the machine is safe, and misses an impossible objective"
+
+[cluster]
+nodes = 3
+
+[phases]
+warm_up = "1s"
+faults = "3s"
+settle = "1s"
+
+[traffic]
+arrivals = "steady"
+orders = "100000/s"
+capacity_share = "20%"
+stamps_per_order_min = 1
+stamps_per_order_max = 3
+accounts = 1000
+payment_window = "2s"
+think_time_max = "50ms"
+notice_delay_max = "50ms"
+repeat_delay_max = "200ms"
+
+[traffic.shares]
+through_stream = "40%"
+
+[[traffic.series]]
+code = "EM1"
+first_number = 1
+capacity = 10000000
+face_value_idr = 10000
+share = "100%"
+
+[[faults.at]]
+kind = "kill-leader"
+at = "100ms"
+lasts = "200ms"
+
+[required]
+kill-leader = 1
+
+[bounds]
+first_success = "1ms"
+"#;
+
+#[test]
+fn load_is_a_share_of_the_measured_capacity_and_objectives_do_not_fail_the_run() {
+    let _machine = exclusive();
+    node_program();
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("sized.toml"), SCENARIO).unwrap();
+    let arguments = ["run", "sized.toml", "--seed", "1", "--out", "run", "--fail-on", "safety"];
+    let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
+    let [printed, progress] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert_eq!(output.status.code(), Some(0), "{progress}\n{printed}");
+
+    let run = RunFolder::open(&folder.path().join("run")).unwrap();
+    let facts = RunFacts::read(&run).unwrap();
+    let verdict: Verdict = serde_json::from_slice(&fs::read(run.verdict()).unwrap()).unwrap();
+    let sizing = verdict.sizing.unwrap();
+    assert_eq!((sizing.orders_per_s, sizing.orders_per_s_max), ((sizing.capacity_per_s / 5).max(1), 100_000));
+    assert_eq!(facts.plan["buyers"], 5 * sizing.orders_per_s, "five seconds of arrivals");
+    let report = fs::read_to_string(run.report()).unwrap();
+    for text in [&progress, &printed, &report] {
+        assert!(text.contains(&format!("measured capacity of {} orders/s", sizing.capacity_per_s)), "{text}");
+    }
+
+    assert!(verdict.only_objectives_failed().is_some(), "{printed}");
+    assert_eq!(facts.exit, Some(0));
+    assert!(facts.command.ends_with("--fail-on safety"), "{}", facts.command);
+}
