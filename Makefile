@@ -28,9 +28,11 @@ ROCKSDB_CHOICE := $(ROCKSDB_DIR)/lib-dir
 CARGO := ROCKSDB_LIB_DIR="$$(cat $(ROCKSDB_CHOICE))" cargo
 CARGO_DRILL := $(WITH_REVISION) $(CARGO)
 CARGO_RELEASE := $(WITH_REVISION) ROCKSDB_LIB_DIR=$(ROCKSDB_DIR) ROCKSDB_STATIC=1 cargo
-# Every build but a release answers drills from within; one set of features, so that no target rebuilds what another built.
+# Every build but a release has the drill controls. All targets build the whole workspace with the
+# same features, so that none recompiles what another built.
 FEATURES := --features drill-controls
-# What a release has: no feature, and none of our own assertions. Of the dependencies nothing is built anew.
+ALL := --locked --workspace $(FEATURES)
+# Type-checks the code that a release has, without the release profile's build of the dependencies.
 AS_IN_A_RELEASE := --config profile.dev.debug-assertions=false
 
 CARGO_DENY_VERSION := 0.20.2
@@ -40,6 +42,9 @@ CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
 
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
+# Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
+FAIL_ON ?= safety
+TEST ?=
 DEMO_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
@@ -50,36 +55,45 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
-.PHONY: help drill soak drills test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants report-check build release image setup libclang prometheus
+.PHONY: help drill soak drills check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
+.PHONY: report-check build release image dist install-check setup libclang prometheus drill-tools
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
 
-# make itself ends with 2 whenever a recipe fails: the last line of the drill says its own code.
-drill: build ## Rush three real nodes, kill their leaders, judge what is left (SCENARIO=file DRILL_ARGS="--seed 7"); make ends with 2 unless it held
-	$(BIN)/stampede-chaos run $(SCENARIO) $(DRILL_ARGS)
+# make exits with 2 whenever a recipe fails; the last line of a drill gives the drill's own code.
+drill: build ## Send three real nodes a rush that fits this machine, kill their leaders, check the result (SCENARIO=file DRILL_ARGS="--seed 7" FAIL_ON=any)
+	$(BIN)/stampede-chaos run $(SCENARIO) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 soak: build ## Half an hour of an ordinary day with a fault every thirty seconds (DRILL_ARGS="--seed 7")
-	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml $(DRILL_ARGS)
+	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-drills: build ## Run every scenario but the soak with three seeds, within ninety minutes on two cores; make ends with 2 unless all held
-	$(BIN)/stampede-chaos suite
+drills: build drill-tools ## Run every scenario but the soak with three seeds: about ninety minutes on two cores (DRILL_ARGS="smoke --seeds 1")
+	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
-test: setup prometheus ## Run every test
-	$(CARGO) test --locked --workspace $(FEATURES) --no-fail-fast
+check: setup ## Type-check everything, tests too: the fastest feedback
+	CARGO_INCREMENTAL=1 $(CARGO) check $(ALL) --all-targets
+
+unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
+	$(CARGO) test $(ALL) --lib $(TEST)
+
+test: setup prometheus drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+	$(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
 
-cargo: setup ## Any cargo command, with what it needs (ARGS="test --locked --test domain")
+cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) ## Check format, lints, docs, licences; writes nothing to the tree
+verify: setup $(CARGO_DENY) ## Check format, lints, docs and licences; writes nothing to the tree
 	cargo fmt --all --check
-	$(CARGO) clippy --locked --workspace --all-targets $(FEATURES) -- -D warnings
-	$(CARGO) check --locked --bins $(AS_IN_A_RELEASE)
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace $(FEATURES) --no-deps
-	$(CARGO) test --locked --workspace $(FEATURES) --test tidy
+	@.ci/need shellcheck shellcheck ShellCheck shellcheck
+	shellcheck .ci/* cluster-config/containers/image.sh
+	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
+	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
+	$(CARGO) test $(ALL) --test tidy
 	$(CARGO_DENY) check bans licenses sources
 
 fix: setup ## Format, and apply what clippy can fix by itself
@@ -87,8 +101,8 @@ fix: setup ## Format, and apply what clippy can fix by itself
 	$(CARGO) clippy --workspace --all-targets $(FEATURES) --fix --allow-dirty --allow-staged
 
 bench: build ## Measure orders/s, failover and drill figures on this machine (BENCH="overload rolling": these parts alone)
-	$(CARGO_DRILL) bench --locked --profile dev --workspace $(FEATURES) --bench cluster -- $(BENCH)
-	$(if $(BENCH),,$(CARGO_DRILL) bench --locked --profile dev --workspace $(FEATURES) --bench judge)
+	$(CARGO_DRILL) bench $(ALL) --profile dev --bench cluster -- $(BENCH)
+	$(if $(BENCH),,$(CARGO_DRILL) bench $(ALL) --profile dev --bench judge)
 
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
@@ -98,15 +112,15 @@ kill-matrix: planted ## Find every planted bug three times, and write the table 
 
 simulated-bugs: setup ## Show that simulation finds every planted bug that it can meet
 	@for bug in $(SIMULATED_BUGS); do \
-	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --locked --quiet $(FEATURES),planted-bugs --test simulation \
+	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --quiet $(ALL),planted-bugs --test simulation \
 	    the_planted_bug_is_found_by_name || exit; \
 	done
-	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test --locked $(FEATURES),planted-bugs --test simulation \
+	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test $(ALL),planted-bugs --test simulation \
 	  a_leader_whose_disk_stalls_steps_down || true; } | grep 'steps_down \.\.\. FAILED' && echo "as it must with planted bug 16"
 
 .PHONY: planted
 planted: setup
-	$(CARGO_DRILL) build --locked --workspace --bin stampede $(FEATURES),planted-bugs
+	$(CARGO_DRILL) build --bin stampede $(ALL),planted-bugs
 	ln -f $(BUILT)/stampede $(PLANTED)
 	$(MAKE) build
 
@@ -117,19 +131,29 @@ report-check: ## Read, zoom and picture the drill's report in a headless Chromiu
 	cargo test --locked --package stampede-chaos --test report_in_browser -- --nocapture
 
 build: setup ## Build stampede and stampede-chaos, and say where they are
-	$(CARGO_DRILL) build --locked --workspace --bins $(FEATURES)
+	$(CARGO_DRILL) build $(ALL) --bins
 	@mkdir -p $(BIN) && ln -f $(BUILT)/stampede $(BUILT)/stampede-chaos $(BIN)/
 	@echo "The commands are in $(BIN): export PATH=$(BIN):\$$PATH"
 
-# For the machines of a cluster, and for the image.
+RELEASE := $(CARGO_TARGET_DIR)/release
 PROGRAM := $(CARGO_TARGET_DIR)/stampede
-release: setup ## Build stampede for real use: without what drills do to a node from within
-	$(CARGO) build --locked --bin stampede $(AS_IN_A_RELEASE)
-	cp $(BIN)/stampede $(PROGRAM)
-	@echo "The program is $(PROGRAM)"
+release: libclang $(ROCKSDB_COMPILED) ## Build both programs for production: release profile, no drill controls, RocksDB linked in
+	$(CARGO_RELEASE) build --locked --release --workspace --bins
+	@if ldd $(RELEASE)/stampede 2>/dev/null | grep -F -e rocksdb -e $(CACHE); then echo "A release must not need these libraries." >&2; exit 1; fi
+	ln -f $(RELEASE)/stampede $(RELEASE)/stampede-chaos $(CARGO_TARGET_DIR)/
+	@echo "The programs are $(PROGRAM) and $(PROGRAM)-chaos"
 
-image: release ## Put it into a container image, with a Docker engine and without a registry (IMAGE=name:tag)
+image: release ## Put stampede into a container image, with a Docker engine and without a registry (IMAGE=name:tag)
 	cluster-config/containers/image.sh $(IMAGE) $(PROGRAM)
+
+dist: release ## Pack both programs with completions, man pages, licences and checksums into target/dist/
+	.ci/dist $(RELEASE) $(CARGO_TARGET_DIR)/dist
+
+INSTALLED := $(CARGO_TARGET_DIR)/installed
+install-check: setup release ## Run the demo and a drill with the archive of `make dist`, then with `cargo install` of the last commit
+	STAMPEDE_PROGRAMS=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
+	cd / && $(CARGO_RELEASE) install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
+	STAMPEDE_PROGRAMS=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
 
 setup: libclang $(ROCKSDB_CHOICE)
 
@@ -167,15 +191,13 @@ libclang:
 	command -v c++ >/dev/null && have && exit 0; \
 	echo "A C++ compiler and libclang are needed to build RocksDB. As root: $$wanted" >&2; exit 1
 
-# Rules and alerts are tested by promtool, and against a Prometheus that runs. Without both, those tests say that they show nothing,
-# and fail where CI=true. Debian's package also starts a server of its own where systemd runs; nothing here needs that one.
+# A test whose tool is missing is skipped, and fails where CI=true, so these two targets only warn.
+# Debian's prometheus package also starts a server where systemd runs; nothing here needs that one.
 prometheus:
-	@have() { command -v promtool >/dev/null && command -v prometheus >/dev/null; }; \
-	have && exit 0; \
-	root() { if [ "$$(id -u)" = 0 ]; then "$$@"; elif sudo -n true 2>/dev/null; then sudo -n "$$@"; else return 1; fi; }; \
-	if command -v apt-get >/dev/null; then wanted="apt-get install -y --no-install-recommends prometheus"; \
-	  root apt-get update && root $$wanted || true; \
-	elif command -v dnf >/dev/null; then wanted="dnf install -y golang-github-prometheus"; root $$wanted || true; \
-	elif command -v brew >/dev/null; then wanted="brew install prometheus"; $$wanted || true; \
-	else wanted="install prometheus and promtool"; fi; \
-	have || echo "Tests of rules and alerts show nothing here without Prometheus. As root: $$wanted" >&2
+	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
+
+# For network faults in namespaces, and for disk faults.
+drill-tools:
+	@.ci/need ip iproute2 iproute || true
+	@.ci/need nft nftables nftables || true
+	@.ci/need mkfs.ext4 e2fsprogs e2fsprogs || true
