@@ -1,0 +1,112 @@
+//! Data directories that a release wrote: today's nodes start on them, lose nothing, and carry on.
+
+use std::ffi::OsStr;
+use std::fs;
+
+use serde_json::{Value, json};
+use stampede::transport::peers::token;
+
+use crate::fixtures::{self, Answers, Fixture, SERIAL_KEY_BYTE};
+use crate::harness::{Cluster, until};
+use crate::support::json::assert_same_values;
+use crate::workload::Client;
+
+#[test]
+fn a_released_cluster_starts_whole_and_carries_on() {
+    for fixture in fixtures::all() {
+        let answers = &fixture.answers;
+        let mut client = restore(&fixture);
+        let members = member_list(&client.cluster, answers);
+
+        // One node alone has no leader, so it cannot expire the unpaid order, however old that is by now.
+        start(&mut client.cluster, 1, &members);
+        let line = format!("order get {} --stale", answers.unpaid_order["order_id"].as_str().unwrap());
+        assert_same_values(&line, &answers.unpaid_order, &client.run(&line));
+
+        start(&mut client.cluster, 2, &members);
+        start(&mut client.cluster, 3, &members);
+        client.run("health --wait");
+        check_records(&mut client, answers);
+        check_serial_numbers_continue(&mut client, answers);
+        check_new_node_catches_up(&mut client, &members);
+        check_replicas(&mut client, &fixture);
+    }
+}
+
+fn restore(fixture: &Fixture) -> Client {
+    let cluster = Cluster::new(3);
+    cluster.write_key(SERIAL_KEY_BYTE);
+    for node in cluster.nodes() {
+        fs::rename(fixture.folder.path().join(format!("data-{node}")), cluster.data_dir(node)).unwrap();
+    }
+    Client::new(cluster)
+}
+
+/// The stored membership names fixed ports, which others may hold. `dial` sends each call to the node's free port instead.
+fn member_list(cluster: &Cluster, answers: &Answers) -> String {
+    let entry = |member: &Value| {
+        let (id, client, peer) = (member["node"].as_u64().unwrap(), &member["client"], &member["peer"]);
+        format!("{{ id = {id}, client = {client}, peer = {peer}, dial = \"{}\" }}", cluster.peer_address(id))
+    };
+    format!("[{}]", answers.members.iter().map(entry).collect::<Vec<_>>().join(", "))
+}
+
+fn start(cluster: &mut Cluster, node: u64, members: &str) {
+    cluster.start_with(node, &[&format!("cluster.members={members}")]);
+    until(&format!("node {node} has started"), || {
+        assert!(cluster.is_running(node), "node {node} does not start on a released data directory; its log follows");
+        cluster.http(node, "/startupz").is_some_and(|(code, _)| code == 200)
+    });
+}
+
+/// Every record reads back as released, and every retry gets its stored result.
+fn check_records(client: &mut Client, answers: &Answers) {
+    for (line, released) in &answers.by_command {
+        assert_same_values(line, released, &client.run(line));
+    }
+    let series = client.run("series list");
+    assert_same_values("series list", &json!(answers.series), &json!(series.as_array().unwrap()[..answers.series.len()]));
+}
+
+fn check_serial_numbers_continue(client: &mut Client, answers: &Answers) {
+    // The series has void stamps at its end, which must not be issued again either.
+    let series = &answers.series[0];
+    let next_number = ["first_number", "issued", "voided"].iter().map(|key| series[key].as_u64().unwrap()).sum::<u64>();
+    let placed = client.run(&format!("order place --series {}", series["series"].as_str().unwrap()));
+    assert_same_values("a new order", &json!({"state": "issued", "first_number": next_number}), &pay(client, &placed));
+
+    // A late payment gets its stamps while there is stock, so it does not matter whether the order has expired.
+    assert_same_values("the unpaid order", &json!({"state": "issued", "first_number": 0}), &pay(client, &answers.unpaid_order));
+}
+
+fn pay(client: &mut Client, order: &Value) -> Value {
+    let id = order["order_id"].as_str().unwrap();
+    client.run(&format!("order pay {id} --gateway manual"));
+    client.run(&format!("order get {id}"))
+}
+
+/// The log is purged up to the snapshot, so a new node must install the released snapshot and apply the released log.
+fn check_new_node_catches_up(client: &mut Client, members: &str) {
+    // A joining node calls the addresses in its token without regard to `dial`.
+    let mut token = token::parse(&client.cluster.token()).unwrap();
+    token.peer_addresses = client.cluster.nodes().into_iter().map(|node| client.cluster.peer_address(node)).collect();
+    let (token, node) = (token::encode(&token), client.cluster.add());
+    let environment = [("STAMPEDE_JOIN", OsStr::new(&token)), ("STAMPEDE_CLUSTER__MEMBERS", OsStr::new(members))];
+    client.cluster.start_in(node, &environment);
+    until("the new node has the same digest as the others", || client.cluster.same_digest());
+}
+
+/// Each node holds the same ledger, keeps the invariants, and extends the released audit export.
+fn check_replicas(client: &mut Client, fixture: &Fixture) {
+    client.run("check hash");
+    let head = fixture.answers.audit["audit_head"].as_str().unwrap();
+    for node in client.cluster.nodes() {
+        let admin = client.cluster.admin_address(node);
+        client.run(&format!("check invariants --admin {admin}"));
+
+        let export = fixture.folder.path().join(format!("audit-{node}.jsonl"));
+        fs::copy(fixture.folder.path().join("audit.jsonl"), &export).unwrap();
+        client.run(&format!("audit export {} --admin {admin}", export.display()));
+        client.run(&format!("audit verify {} --known-head {head}", export.display()));
+    }
+}

@@ -1,0 +1,31 @@
+//! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
+
+use std::future::Ready;
+
+use futures_util::stream::Empty;
+use stampede::{domain, operations, storage, transport};
+use tonic::Status;
+
+use crate::support::rust_paths::any;
+
+const _: fn() = || {
+    let _ = || domain::PolicyTerms::new(any(), any(), any::<i64>());
+    let _ = || domain::series::SeriesTerms::new(any(), any(), any(), any::<i64>(), any::<i64>(), any());
+    let _ = || operations::disk_floor::DiskFloor::watch(any(), any, |_| ());
+    let _ = || operations::exit::Failure::new(any(), "", "");
+    let _ = || operations::watch::Seen::new([1]);
+    let _ = || storage::DataDir::joiner(any(), any);
+    let _ = || storage::LedgerScan::visit(any(), |_| any());
+    let _ = || storage::RocksView::orders_page(any(), any(), any(), |_| true);
+    let _ = || storage::RocksView::payments_page(any(), any(), any(), any(), |_| Ok(Some(())));
+    let _ = || transport::ClusterIdentity::new(any(), [1]);
+    let _ = || transport::calls::Call::until_the_end_of(any(), any::<Empty<Result<(), Status>>>());
+    let _ = || transport::calls::MethodCalls::count(any(), any::<Ready<Result<(), Status>>>());
+    let _ = || transport::errors::Failure::about(any(), "", "");
+    let _ = || transport::errors::Failure::invalid("", "");
+    let _ = || transport::errors::Failure::new(any(), "");
+    let _ = || transport::errors::Failure::with(any(), "", "");
+    let _ = || transport::gateways::Secret::new("");
+    let _ = || transport::read_threads::ReadThreads::run(any(), || ());
+    let _ = || transport::read_threads::ReadThreads::run_page(any(), || ());
+};

@@ -1,0 +1,218 @@
+//! The commands and arguments of a clap program, read from its help without reading any description.
+//!
+//! ```text
+//! order list:                              the command exists
+//! order list: --limit VALUE                a flag that takes a value; without VALUE, a flag that needs none
+//! order list: --state=issued               a possible value
+//! order list: --server env STAMPEDE_SERVER an environment variable
+//! order get: #1 VALUE                      the first positional argument
+//! ```
+//!
+//! The help may hide a command, a flag or an alias that still works. So a released fact that the help no longer shows is put
+//! to the parser itself, followed by `--help` so that nothing runs.
+
+use std::process::{Command, Output, Stdio};
+
+use super::contract::{self, ADVICE, Facts};
+
+const ACCEPTED: &str = "commands.txt";
+const REQUIRED: &str = "required-arguments.txt";
+
+/// Fails if a released command line no longer parses. `hidden` names the commands that no help lists.
+pub(crate) fn check(program: &str, hidden: &[&str]) {
+    let released = contract::released(ACCEPTED);
+    let released_commands: Facts = released.iter().map(|fact| split(fact).0.to_owned()).collect();
+
+    let (mut accepted, mut required, mut visited) = (Facts::new(), Facts::new(), Facts::new());
+    let mut pending: Vec<String> = released_commands.iter().cloned().collect();
+    pending.extend(hidden.iter().chain(&[""]).map(|&command| command.to_owned()));
+    while let Some(command) = pending.pop() {
+        if !visited.insert(command.clone()) {
+            continue;
+        }
+        let output = ask_for_help(program, &command, &[]);
+        let help = String::from_utf8_lossy(&output.stdout);
+        if !output.status.success() {
+            continue;
+        }
+        let fact = |argument: String| format!("{command}: {argument}").trim_end().to_owned();
+        accepted.extend([String::new()].into_iter().chain(arguments(&help)).map(fact));
+        required.extend(required_arguments(&help).into_iter().map(fact));
+        pending.extend(subcommands(&help).map(|name| format!("{command} {name}").trim_start().to_owned()));
+    }
+
+    let was_required = contract::released(REQUIRED);
+    let is_new =
+        |fact: &&String| released_commands.contains(split(fact).0) && !was_required.iter().any(|old| implies(old, fact));
+    let newly_required: Vec<&String> = required.iter().filter(is_new).collect();
+    assert!(newly_required.is_empty(), "\nNewly required by a released command: {newly_required:#?}\n{ADVICE}\n");
+
+    contract::check_with(ACCEPTED, &accepted, |fact| accepted.contains(fact) || parser_accepts(program, fact));
+    contract::record(REQUIRED, &required);
+}
+
+fn split(fact: &str) -> (&str, &str) {
+    let (command, argument) = fact.split_once(':').unwrap();
+    (command, argument.trim())
+}
+
+/// Whether a caller who met the `old` requirement meets the `new` one. Each lists alternatives: `--file|--sha256`.
+fn implies(old: &str, new: &str) -> bool {
+    let ((old_command, old), (new_command, new)) = (split(old), split(new));
+    old_command == new_command && old.split('|').all(|given| new.split('|').any(|allowed| allowed == given))
+}
+
+fn ask_for_help(program: &str, command: &str, arguments: &[&str]) -> Output {
+    let mut process = Command::new(program);
+    process.args(command.split_whitespace()).args(arguments).arg("--help");
+    process.env("NO_COLOR", "1").stdin(Stdio::null()).output().unwrap()
+}
+
+fn parser_accepts(program: &str, fact: &str) -> bool {
+    let (command, argument) = split(fact);
+    match argument.split(' ').collect::<Vec<_>>()[..] {
+        [flag, "VALUE"] if flag.starts_with('-') => {
+            // clap says "invalid value" only about a flag that it knows and that takes one.
+            let output = ask_for_help(program, command, &[&format!("{flag}=1")]);
+            output.status.success() || String::from_utf8_lossy(&output.stderr).contains("invalid value")
+        }
+        [flag] if flag.starts_with('-') => ask_for_help(program, command, &[flag]).status.success(),
+        _ => false,
+    }
+}
+
+/// The lines under a heading, up to the next one.
+fn section<'a>(help: &'a str, heading: &'a str) -> impl Iterator<Item = &'a str> {
+    let lines = help.lines().skip_while(move |line| *line != heading).skip(1);
+    lines.take_while(|line| line.is_empty() || line.starts_with(' '))
+}
+
+fn indent(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+fn subcommands(help: &str) -> impl Iterator<Item = &str> {
+    let rows = section(help, "Commands:").filter(|line| indent(line) == 2);
+    rows.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help")
+}
+
+/// The facts about every flag and positional argument of one command.
+fn arguments(help: &str) -> Vec<String> {
+    let mut facts = Vec::new();
+    // Names of the argument that the current line describes.
+    let mut names: Vec<String> = Vec::new();
+    let mut positionals = 0;
+    let mut is_in_value_list = false;
+    for line in help.lines().skip_while(|line| !line.starts_with("Usage:")) {
+        let text = line.trim();
+        let is_flag = matches!(indent(line), 2 | 6) && text.starts_with('-');
+        let is_positional = indent(line) == 2 && text.starts_with(['<', '[']);
+        let words = text.split("  ").next().unwrap().split([' ', ',']);
+        if is_flag {
+            let flags = words.clone().filter(|word| word.starts_with('-') && !["-h", "--help"].contains(word));
+            names = flags.map(|flag| flag.trim_end_matches('.').to_owned()).collect();
+            let value = words.clone().find(|word| word.starts_with(['<', '[']));
+            if value.is_some() {
+                facts.extend(names.iter().map(|name| format!("{name} VALUE")));
+            }
+            if value.is_none_or(|value| value.starts_with('[')) {
+                facts.extend(names.clone());
+            }
+        } else if is_positional {
+            for _ in words {
+                positionals += 1;
+                names = vec![format!("#{positionals}")];
+                facts.push(format!("#{positionals} VALUE"));
+            }
+        }
+
+        let mut values: Vec<&str> = note(text, "possible values").map_or(Vec::new(), |list| list.split(", ").collect());
+        match text.strip_prefix("- ") {
+            Some(item) if is_in_value_list => values.extend(item.split(':').next()),
+            _ => is_in_value_list = text == "Possible values:" || (is_in_value_list && !text.is_empty()),
+        }
+        if let Some(name) = names.last() {
+            facts.extend(values.iter().map(|value| format!("{name}={value}")));
+            facts.extend(note(text, "env").map(|variable| format!("{name} env {}", variable.split('=').next().unwrap())));
+        }
+    }
+    facts
+}
+
+/// The content of a note that clap appends to a description, such as `[env: NAME=]`.
+fn note<'a>(text: &'a str, label: &str) -> Option<&'a str> {
+    text.split_once(&format!("[{label}: "))?.1.split(']').next()
+}
+
+/// What the usage line shows outside square brackets.
+fn required_arguments(help: &str) -> Vec<String> {
+    let usage = help.lines().find_map(|line| line.strip_prefix("Usage:")).expect("the help has a usage line");
+    let mut required: Vec<String> = Vec::new();
+    let (mut positionals, mut follows_flag) = (0, false);
+    for word in usage_words(usage) {
+        if word.starts_with('-') {
+            required.push(word.to_owned());
+        } else if word.starts_with("<-") {
+            let flags = word.split(['<', '>', '|', ' ']).filter(|part| part.starts_with('-'));
+            required.push(flags.collect::<Vec<_>>().join("|"));
+        } else if word.starts_with('<') && !follows_flag {
+            positionals += 1;
+            required.push(format!("#{positionals}"));
+        }
+        follows_flag = word.starts_with('-');
+    }
+    required
+}
+
+/// Splits at spaces outside brackets, so that `<--file <FILE>|--sha256 <HEX>>` is one word.
+fn usage_words(usage: &str) -> impl Iterator<Item = &str> {
+    let mut depth = 0;
+    usage.split(move |character| {
+        depth += i32::from(matches!(character, '<' | '[')) - i32::from(matches!(character, '>' | ']'));
+        character == ' ' && depth == 0
+    })
+}
+
+#[test]
+fn both_help_layouts_give_the_same_facts_whatever_their_wording() {
+    let compact = "\
+Usage: tool apply [OPTIONS] --to <NODE> <--file <FILE>|--hash <HEX>> <ID>
+
+Arguments:
+  <ID>  Which one
+
+Options:
+  -o, --output <FORMAT>  Not --yes [env: FORMAT=] [possible values: table, json]
+      --yes              Do not ask
+";
+    let spacious = "\
+Apply it.
+
+Usage: tool apply [OPTIONS] --to <TARGET> <--file <PATH>|--hash <DIGEST>> <ORDER>
+
+Arguments:
+  <ORDER>
+          Order id
+
+Output:
+  -o, --output <OUTPUT>
+          --other is a different flag
+
+          Possible values:
+          - table: For people
+          - json
+
+          [env: FORMAT=json]
+
+      --yes
+          - skips the prompt
+";
+    let expected =
+        ["#1 VALUE", "--output VALUE", "--output env FORMAT", "--output=json", "--output=table", "--yes", "-o VALUE"];
+    for help in [compact, spacious] {
+        assert_eq!(Facts::from_iter(arguments(help)), Facts::from(expected.map(str::to_owned)));
+        assert_eq!(required_arguments(help), ["--to", "--file|--hash", "#1"]);
+    }
+    assert!(implies("apply: --file", "apply: --file|--hash"));
+    assert!(!implies("apply: --file|--hash", "apply: --file"));
+}

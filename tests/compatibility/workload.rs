@@ -1,0 +1,147 @@
+//! Commands that create every kind of record and log entry. `json_output` and `fixtures` both run them.
+
+use serde_json::{Deserializer, Value};
+
+use crate::harness::{Cluster, until};
+use crate::support::contract::{ADVICE, Facts};
+use crate::support::json;
+
+/// Runs commands with `-o json` and collects the keys that they print.
+pub(crate) struct Client {
+    pub(crate) cluster: Cluster,
+    pub(crate) keys: Facts,
+}
+
+impl Client {
+    pub(crate) fn new(cluster: Cluster) -> Self {
+        Self { cluster, keys: Facts::new() }
+    }
+
+    pub(crate) fn run(&mut self, line: &str) -> Value {
+        self.run_expecting(0, line)
+    }
+
+    /// Returns the document that the command printed, or an array if it printed several.
+    pub(crate) fn run_expecting(&mut self, exit_code: i32, line: &str) -> Value {
+        let words: Vec<&str> = line.split(' ').collect();
+        if words[0] == "events" {
+            // It would wait for ever for a missing event. This run has a deadline.
+            self.cluster.begin(&words).wait();
+        }
+        let output = self.cluster.stampede(&[&words[..], &["-o", "json", "--timeout", "60s"]].concat());
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(exit_code), "exit code of `stampede {line}`: {error}\n{ADVICE}");
+
+        let is_name = |word: &&&str| !word.starts_with('-') && word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
+        let command = words.iter().take(2).take_while(is_name).copied().collect::<Vec<_>>().join(" ");
+        let documents = Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<Value>, _>>();
+        let mut documents = documents.unwrap_or_else(|error| panic!("`stampede {line}` printed no JSON: {error}\n{ADVICE}"));
+        for document in &documents {
+            // Each kind of event has its own keys.
+            let source = document["event"].as_str().map_or(command.clone(), |event| format!("{command} {event}"));
+            self.keys.extend(json::keys(&source, document));
+        }
+        if documents.len() == 1 { documents.remove(0) } else { Value::Array(documents) }
+    }
+}
+
+/// Initialises a cluster whose nodes were just started.
+pub(crate) fn initialise(cluster: Cluster) -> Client {
+    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    let mut client = Client::new(cluster);
+    client.run("init --name test --wait");
+    client.run("health --wait");
+    client
+}
+
+/// How many events one round of [`trade`] causes, at least.
+pub(crate) const EVENTS_PER_ROUND: usize = 22;
+
+pub(crate) fn order_id(round: u8, number: u8) -> String {
+    format!("01932f5e-7c00-7000-8000-{round:06}{number:06}")
+}
+
+/// Leaves orders in every final state, payments with every outcome, and refunds for every reason.
+///
+/// Returns commands that are safe to repeat.
+pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
+    let [stamped, cancelled, voided, expired, last_in_stock, unknown] =
+        [1, 2, 3, 4, 5, 6].map(|number| order_id(round, number));
+    let (series, scarce) = (format!("AA{round}"), format!("BB{round}"));
+    let place = |order: &str, series: &str, quantity: u8| {
+        format!("order place --order-id {order} --series {series} --quantity {quantity} --account buyer")
+    };
+    let pay = |order: &str, id: &str, amount: u32| {
+        format!("order pay {order} --gateway manual --payment-id {id}-{round} --amount-idr {amount}")
+    };
+
+    let repeatable = vec![
+        format!("series open {series} --capacity 100 --first-number 1000"),
+        format!("settings set --version {round} --void-refund-percent 60 --void-window 30days"),
+        place(&stamped, &series, 3),
+        pay(&stamped, "wrong-amount", 1),
+        pay(&stamped, "applied", 30_000),
+        pay(&stamped, "already-paid", 30_000),
+        format!("stamp apply {stamped} --sha256 {}", "ab".repeat(32)),
+        format!("refund settle manual/already-paid-{round} --amount-idr 30000 --reference transfer-{round}"),
+        place(&cancelled, &series, 1),
+        format!("order cancel {cancelled}"),
+        pay(&cancelled, "order-cancelled", 10_000),
+        pay(&unknown, "order-unknown", 10_000),
+        place(&voided, &series, 2),
+        pay(&voided, "voided-later", 20_000),
+    ];
+    for line in &repeatable {
+        client.run(line);
+    }
+    client.run(&format!("order void {voided} --dry-run"));
+    client.run(&format!("order void {voided} --yes"));
+    client.run(&format!("order void {voided} --yes"));
+    client.run(&pay(&voided, "order-voided", 20_000));
+    client.run_expecting(1, &format!("order cancel {stamped}"));
+    client.run(&place(&stamped, &series, 3));
+
+    client.run(&format!("series open {scarce} --capacity 1 --payment-window 1s"));
+    client.run(&place(&expired, &scarce, 1));
+    until("the unpaid order expires", || client.run(&format!("order get {expired}"))["state"] == "expired");
+    client.run(&place(&last_in_stock, &scarce, 1));
+    client.run(&pay(&last_in_stock, "last-in-stock", 10_000));
+    client.run(&pay(&expired, "no-stock", 10_000));
+    repeatable
+}
+
+/// Adds node 4, replaces it with node 5 and removes that, which leaves the original three.
+pub(crate) fn change_members(client: &mut Client) {
+    join(client);
+    client.run("member promote 4");
+    join(client);
+    client.run_expecting(5, "member replace 4 --with 5 --confirm another-cluster");
+    client.run("member replace 4 --with 5 --dry-run");
+    client.run("member replace 4 --with 5 --confirm test");
+    client.run("member remove 5 --confirm test");
+    for node in [4, 5] {
+        assert_eq!(client.cluster.wait(node).code(), Some(24), "exit code of a removed node\n{ADVICE}");
+    }
+}
+
+fn join(client: &mut Client) {
+    let token = client.run("member add")["token"].as_str().unwrap().to_owned();
+    let node = client.cluster.add();
+    client.cluster.start_joining(node, &token);
+    client.cluster.until_caught_up(node);
+}
+
+/// Commands that together read back every order, payment, refund, stamp and policy that [`trade`] left.
+pub(crate) fn reads(client: &mut Client) -> Vec<String> {
+    let mut lines = ["order list --account buyer", "payment list", "refund list", "settings get"].map(str::to_owned).to_vec();
+    for order in client.run("order list --account buyer").as_array().unwrap() {
+        let line = format!("order get {}", order["order_id"].as_str().unwrap());
+        let order = client.run(&line);
+        lines.push(line);
+        lines.extend(order["codes"].as_array().unwrap().iter().map(|code| format!("stamp get {}", code.as_str().unwrap())));
+    }
+    let payments = client.run("payment list");
+    let names = payments.as_array().unwrap().iter().map(|payment| payment["payment"].as_str().unwrap());
+    lines.extend(names.map(|name| format!("payment get {name}")));
+    lines
+}
