@@ -1,0 +1,50 @@
+//! Cluster files. Loading one runs none of its commands and contacts no node.
+
+use std::fs;
+
+use stampede_chaos::cluster::ClusterFile;
+
+use crate::support::contract::ADVICE;
+use crate::tool;
+
+/// Unknown keys are errors, so this stops loading when a key is removed.
+const EVERY_KEY: &str = r#"
+name = "test"
+serial_key_file = "serial.key"
+midtrans_keys_file = "midtrans.keys"
+xendit_tokens_file = "xendit.tokens"
+nodes = [
+    { id = 1, client = "127.0.0.1:1", admin = "127.0.0.1:2", webhook = "127.0.0.1:3", variables = { unit = "a" } },
+    { id = 2, client = "127.0.0.1:4", admin = "127.0.0.1:5", webhook = "127.0.0.1:6", variables = { unit = "b" } },
+]
+
+[commands]
+kill = ["true", "{unit}"]
+start = ["true", "{unit}"]
+pause = ["true", "{unit}"]
+resume = ["true", "{unit}"]
+cut = ["true", "{from}", "{to.unit}"]
+heal = ["true", "{from}", "{to.unit}"]
+"#;
+
+/// This stops loading when a key becomes mandatory.
+const FEWEST_KEYS: &str = r#"
+serial_key_file = "serial.key"
+nodes = [{ id = 1, client = "127.0.0.1:1", admin = "127.0.0.1:2" }]
+"#;
+
+#[test]
+fn released_cluster_files_still_load() {
+    for examples in tool::released_examples() {
+        let folder = examples.path().join("clusters");
+        fs::write(folder.join("every-key.toml"), EVERY_KEY).unwrap();
+        fs::write(folder.join("fewest-keys.toml"), FEWEST_KEYS).unwrap();
+        let files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        for secret in ["serial.key", "midtrans.keys", "xendit.tokens"] {
+            fs::write(folder.join(secret), "07".repeat(32)).unwrap();
+        }
+        for file in files {
+            ClusterFile::load(&file).unwrap_or_else(|error| panic!("no longer loads: {error:#}\n{ADVICE}"));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Drill folders that a release wrote: `show`, `list`, `diff` and `recheck` read them and reach the same result.
+
+use serde_json::{Map, Value, json};
+
+use crate::support::json::assert_same_values;
+use crate::tool;
+
+/// The part of a verdict that follows from the evidence alone: no wording, and no duration of the check itself.
+fn outcome(verdict: &Value) -> Value {
+    let findings = |list: &str, key: &str| -> Map<String, Value> {
+        let result = |finding: &Value| {
+            // A check may come to cover more, so only its having run is compared.
+            let has_run = (finding["checked"] != 0).then_some(("has_run".to_owned(), json!(true)));
+            Value::Object(has_run.into_iter().chain([("violations".to_owned(), finding["violations"].clone())]).collect())
+        };
+        let entries = verdict[list].as_array().unwrap().iter();
+        entries.map(|finding| (finding[key].as_str().unwrap().to_owned(), result(finding))).collect()
+    };
+    let mut outcome = json!({"invariants": findings("invariants", "id"), "failures_2024": findings("failures_2024", "name")});
+    for key in ["verdict", "scenario", "seed", "orders_issued", "faults", "leader_kills", "calls", "write_pause_ms"] {
+        outcome[key] = verdict[key].clone();
+    }
+    outcome
+}
+
+#[test]
+fn a_released_drill_reads_back_as_it_was_stored() {
+    for drill in tool::released_drills() {
+        let folder = drill.path();
+        let released = tool::read_json(&folder.join("run/verdict.json"));
+        assert_same_values("show", &json!({"exit": 0, "verdict": released}), &tool::json(folder, "show run"));
+
+        let row =
+            json!({"scenario": "short", "seed": 1, "verdict": "held", "exit": 0, "orders_per_s": released["orders_per_s"]});
+        assert_same_values("list", &json!([row]), &tool::json(folder, "list ."));
+        assert_same_values("diff", &json!({"differences": []}), &tool::json(folder, "diff run run"));
+        for as_table in ["show run", "list .", "diff run run"] {
+            tool::succeed(folder, as_table);
+        }
+    }
+}
+
+#[test]
+fn a_released_drill_gets_the_same_verdict_again() {
+    for drill in tool::released_drills() {
+        let verdict = drill.path().join("run/verdict.json");
+        let released = tool::read_json(&verdict);
+        std::fs::remove_file(&verdict).unwrap();
+        tool::succeed(drill.path(), "recheck run");
+        assert_same_values("recheck", &outcome(&released), &outcome(&tool::read_json(&verdict)));
+    }
+}

@@ -1,0 +1,20 @@
+//! Release guard of `stampede-chaos`: what was released keeps working, and what it stored still opens.
+//!
+//! Each module checks one contract against its recording in `released/` or `fixtures/`. A test fails only when something
+//! released is gone or changed. `docs/compatibility.md` explains how to record a release.
+#![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
+
+#[path = "../../../tests/compatibility/support/mod.rs"]
+mod support;
+mod tool;
+
+mod cluster_files;
+mod commands;
+mod drill_folders;
+mod exit_codes;
+mod json_output;
+mod live_run;
+mod rust_generics;
+#[path = "released/rust_paths.rs"]
+mod rust_paths;
+mod scenarios;

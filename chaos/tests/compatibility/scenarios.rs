@@ -1,0 +1,93 @@
+//! Scenario files: their keys and values, the names of the built-in ones, and the released files themselves.
+
+use std::fs;
+
+use serde::de::value::Error;
+use serde::de::{DeserializeOwned, Deserializer, Error as _, Visitor};
+use stampede_chaos::scenario::{self, BUILT_IN, CrashPoint};
+
+use crate::support::contract::{self, Facts};
+use crate::tool;
+
+/// A deserializer that reads nothing. It notes the field or variant names that a type accepts, aliases included.
+struct AcceptedNames<'a>(&'a mut &'static [&'static str]);
+
+impl<'de> Deserializer<'de> for AcceptedNames<'_> {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
+        Err(Error::custom("no input"))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
+        *self.0 = names;
+        self.deserialize_any(visitor)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
+        *self.0 = names;
+        self.deserialize_any(visitor)
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct newtype_struct seq
+        tuple tuple_struct map identifier ignored_any
+    }
+}
+
+fn names<T: DeserializeOwned>(prefix: &str) -> Vec<String> {
+    let mut names: &[&str] = &[];
+    let _no_input = T::deserialize(AcceptedNames(&mut names));
+    names.iter().map(|name| format!("{prefix}{name}")).collect()
+}
+
+#[test]
+fn released_keys_and_values_are_accepted() {
+    let today = [
+        names::<scenario::Scenario>(""),
+        names::<scenario::FailureOf2024>("provokes = "),
+        names::<scenario::Cluster>("cluster."),
+        names::<scenario::Phases>("phases."),
+        names::<scenario::Traffic>("traffic."),
+        names::<scenario::Arrivals>("traffic.arrivals = "),
+        names::<scenario::Policy>("traffic.policy."),
+        names::<scenario::Series>("traffic.series."),
+        names::<scenario::Shares>("traffic.shares."),
+        names::<scenario::Clients>("clients."),
+        names::<scenario::Network>("network."),
+        names::<scenario::BackEnd>("network.back_end = "),
+        names::<scenario::Faults>("faults."),
+        names::<scenario::FaultAt>("faults.at."),
+        names::<scenario::RandomFaults>("faults.random."),
+        names::<scenario::FaultsWhen>("faults.when."),
+        names::<scenario::FaultWhen>("faults.when.faults."),
+        names::<scenario::Measure>("faults.when.state."),
+        names::<scenario::Threshold>("faults.when.state.*."),
+        names::<scenario::FaultKind>("faults.*.kind = "),
+        names::<scenario::Limit>("faults.*.limit."),
+        names::<scenario::Packets>("faults.*.packets."),
+        CrashPoint::ALL.iter().map(|point| format!("faults.*.point = {point}")).collect(),
+        names::<scenario::TimeBounds>("bounds."),
+        names::<scenario::Guards>("guards."),
+        names::<scenario::MoneyAtRisk>("guards.money_at_risk."),
+    ];
+    contract::check("scenario-keys.txt", &today.into_iter().flatten().collect());
+}
+
+#[test]
+fn released_scenarios_are_still_built_in() {
+    let empty = tempfile::tempdir().unwrap();
+    let today: Facts = BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).collect();
+    contract::check_with("scenario-names.txt", &today, |name| {
+        tool::run(empty.path(), &format!("plan {name}")).status.success()
+    });
+}
+
+#[test]
+fn released_scenario_files_still_load() {
+    for examples in tool::released_examples() {
+        for entry in fs::read_dir(examples.path().join("scenarios")).unwrap() {
+            tool::succeed(examples.path(), &format!("plan scenarios/{}", entry.unwrap().file_name().display()));
+        }
+    }
+}
