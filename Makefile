@@ -39,6 +39,8 @@ CARGO_DENY_VERSION := 0.20.2
 CARGO_DENY := $(CACHE)/tools/bin/cargo-deny
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
+PYTHON_TOOLS := $(CACHE)/tools/python
+PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
@@ -86,10 +88,12 @@ demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_
 cargo: setup ## Any cargo command, with what it needs (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup $(CARGO_DENY) ## Check format, lints, docs and licences; writes nothing to the tree
+verify: setup $(CARGO_DENY) $(PYTHON_TOOLS)/bin/mypy ## Check format, lints, docs and licences; writes nothing to the tree
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
 	shellcheck .ci/* cluster-config/containers/image.sh
+	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES)
+	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_SOURCES)
 	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
 	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
@@ -172,6 +176,10 @@ $(ROCKSDB_COMPILED): | libclang
 
 $(CARGO_DENY):
 	cargo install cargo-deny --version $(CARGO_DENY_VERSION) --locked --root $(CACHE)/tools
+
+$(PYTHON_TOOLS)/bin/mypy:
+	python3 -m venv $(PYTHON_TOOLS)
+	$(PYTHON_TOOLS)/bin/pip install --quiet ruff==0.14.0 mypy==1.18.2
 
 $(CARGO_MUTANTS):
 	cargo install cargo-mutants --version $(CARGO_MUTANTS_VERSION) --locked --root $(CACHE)/tools
