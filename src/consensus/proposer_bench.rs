@@ -1,14 +1,16 @@
-//! What the proposer's tests stand on: the proposer over a target that does what the test says.
+//! What the proposer's tests stand on: the proposer over a target that does what the test says, in virtual time.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use openraft::ServerState;
+use openraft::async_runtime::AsyncRuntime;
 use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
-use openraft_rt_tokio::TokioRuntime;
+use openraft_rt_sim::{SimJoinHandle, SimRuntime};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::api::RetryReason;
@@ -21,18 +23,25 @@ use super::target::{Attempt, Returned, Target};
 use super::types::{TypeConfig, vote};
 use crate::domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode};
 
-pub(super) type Config = TypeConfig<TokioRuntime>;
+pub(super) type Config = TypeConfig<SimRuntime>;
 pub(super) type Seen = RaftServerMetrics<Config>;
 
 /// Nothing takes so long, except what waits for ever.
 pub(super) const LONG: Duration = Duration::from_secs(60);
 pub(super) const SHORT: Duration = Duration::from_millis(50);
+/// Between two looks at a metric.
+const TICK: Duration = Duration::from_millis(1);
 
 /// Of the class that is shed last.
 pub(super) const CONFIRMATION: Command = Command::ExpireOrders { limit: 1 };
 
 pub(super) const ME: u64 = 1;
 pub(super) const OTHER: u64 = 2;
+
+/// Runs a test in virtual time, so that a slow machine cannot make a deadline pass early.
+pub(super) fn simulate(test: impl Future<Output = ()>) {
+    SimRuntime::with_seed(0).block_on(test);
+}
 
 pub(super) fn seen(leader: Option<u64>) -> Seen {
     RaftServerMetrics {
@@ -84,8 +93,8 @@ impl Scripted {
     }
 }
 
-impl Target<TokioRuntime> for Scripted {
-    fn leadership(&self) -> Leadership<TokioRuntime> {
+impl Target<SimRuntime> for Scripted {
+    fn leadership(&self) -> Leadership<SimRuntime> {
         Leadership::new(self.leadership.clone())
     }
 
@@ -104,7 +113,7 @@ impl Target<TokioRuntime> for Scripted {
 }
 
 pub(super) struct Bench {
-    pub(super) proposer: Arc<Proposer<TokioRuntime, Scripted>>,
+    pub(super) proposer: Arc<Proposer<SimRuntime, Scripted>>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) batches: mpsc::UnboundedReceiver<Told>,
     pub(super) reads: Arc<Semaphore>,
@@ -112,7 +121,7 @@ pub(super) struct Bench {
     pub(super) leadership: WatchSenderOf<Config, Seen>,
 }
 
-pub(super) type Submitting = tokio::task::JoinHandle<super::calls::Answer>;
+pub(super) type Submitting = SimJoinHandle<super::calls::Answer>;
 
 impl Bench {
     pub(super) fn new(leader: Option<u64>, ends: impl IntoIterator<Item = End>) -> Self {
@@ -178,9 +187,12 @@ impl Bench {
     }
 
     pub(super) async fn queued(&self, commands: u64) {
-        while self.metrics.queued_commands.get() != commands {
-            tokio::task::yield_now().await;
-        }
+        let polling = async {
+            while self.metrics.queued_commands.get() != commands {
+                Config::sleep(TICK).await;
+            }
+        };
+        Config::timeout(LONG / 2, polling).await.expect("the queue reaches this length");
     }
 }
 
@@ -200,4 +212,11 @@ pub(super) fn done() -> End {
 
 pub(super) async fn answer(submitting: Submitting) -> super::calls::Answer {
     Config::timeout(LONG / 2, submitting).await.expect("it is answered").expect("nothing panics")
+}
+
+pub(super) fn assert_unanswered(calls: impl IntoIterator<Item = Submitting>) {
+    for call in calls {
+        let answer = call.now_or_never();
+        assert!(answer.is_none(), "{answer:?}");
+    }
 }
