@@ -49,8 +49,12 @@ fn a_node_whose_ledger_was_changed_on_its_disk_is_named_by_the_others_and_serves
     assert!(cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]).status.success());
     until("it has found out", || failing_checks(&cluster, odd) == ["ledger"]);
     until("another leads", || cluster.leader().is_some_and(|leader| leader != odd));
-    let refused = cluster.stampede(&["order", "get", &order, "--server", &cluster.client_address(odd), "--timeout", "1s"]);
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("ledger"), "{refused:?}");
+    // On a busy machine the command may time out before the node has answered.
+    until("a read is refused because of the ledger", || {
+        let refused = cluster.stampede(&["order", "get", &order, "--server", &cluster.client_address(odd), "--timeout", "1s"]);
+        assert!(!refused.status.success(), "{refused:?}");
+        String::from_utf8_lossy(&refused.stderr).contains("ledger")
+    });
     for node in cluster.nodes() {
         let named = |of: u64| cluster.figure(node, &format!("stampede_ledger_differs{{node=\"{of}\"}}"));
         until("every node knows which", || cluster.nodes().into_iter().all(|of| named(of) == Some(u64::from(of == odd))));

@@ -188,7 +188,7 @@ impl Cluster {
 
     /// What `member list` shows, if a leader answers: node and role.
     pub(crate) fn members(&self) -> Vec<(u64, String)> {
-        let output = self.stampede(&["member", "list", "--timeout", "2s", "-o", "json"]);
+        let output = self.stampede(&["member", "list", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let member = |row: &Value| (row["node"].as_u64().unwrap(), row["role"].as_str().unwrap().replace("leader", "voter"));
         all.as_array().map(|rows| rows.iter().map(member).collect()).unwrap_or_default()
@@ -201,7 +201,7 @@ impl Cluster {
     /// Waits until `node` is a learner that the leader hears and that lacks nothing.
     pub(crate) fn until_caught_up(&self, node: u64) {
         until(&format!("node {node} has caught up"), || {
-            let output = self.stampede(&["member", "list", "--timeout", "2s", "-o", "json"]);
+            let output = self.stampede(&["member", "list", "-o", "json"]);
             let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
             let rows = all.as_array().cloned().unwrap_or_default();
             rows.iter().any(|row| row["node"] == node && row["reachable"] == true && row["lag"].as_u64() < Some(100))
@@ -410,7 +410,7 @@ impl Cluster {
 
     /// What each running node says of itself; a node that does not answer is left out.
     pub(crate) fn statuses(&self) -> Vec<Value> {
-        let output = self.stampede(&["status", "--timeout", "1s", "-o", "json"]);
+        let output = self.stampede(&["status", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         all.as_array().map(|rows| rows.iter().filter(|row| row["node"].is_u64()).cloned().collect()).unwrap_or_default()
     }

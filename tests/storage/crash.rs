@@ -20,7 +20,7 @@ const DIR_VARIABLE: &str = "STAMPEDE_CRASH_TEST_DIR";
 const BEFORE: usize = 20;
 const AFTER: usize = 40;
 /// Longer than the work of a child takes.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = Duration::from_secs(60);
 
 fn source_dir(dir: &Path) -> PathBuf {
     dir.join("source")

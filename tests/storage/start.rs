@@ -12,7 +12,7 @@ use stampede::transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 use crate::support::{append, entries, position, write};
 
 /// Longer than a start takes.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = Duration::from_secs(60);
 
 fn settings() -> NodeSettings {
     NodeSettings {

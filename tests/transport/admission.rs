@@ -149,9 +149,12 @@ async fn of_batches_that_do_not_come_whole_so_much_lies_in_memory_and_payments_g
         answers.message().await.unwrap().unwrap().results.remove(0).result.unwrap()
     };
     let mut holding = JoinSet::new();
-    let each_bytes = limits::CLIENT_MESSAGE_BYTES_MAX / 2;
+    // A batch is charged for the commands that its bytes could hold, two bytes each. Small batches
+    // therefore reach the limit without much having to arrive before the first of them times out.
+    let each_bytes = 2 * limits::BATCH_COMMANDS_MAX;
+    let calls = limits::BATCHES_BYTES_HIGH.div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     let greedy = channel(&node.client_address).await;
-    withhold(&mut holding, &greedy, "SubmitBatch", limits::BATCHES_BYTES_HIGH / each_bytes, each_bytes);
+    withhold(&mut holding, &greedy, "SubmitBatch", calls, each_bytes);
     // Bad input, where it is read.
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
     let until = Instant::now() + PATIENCE;

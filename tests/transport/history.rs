@@ -16,9 +16,7 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
-use crate::support::{TestNode, info, series, start_with_series};
-
-const SOON: Duration = Duration::from_secs(20);
+use crate::support::{PATIENCE, TestNode, info, series, start_with_series};
 
 fn id(number: u32) -> String {
     format!("0192f0c1-2345-7abc-8def-{number:012}")
@@ -44,7 +42,7 @@ async fn watch_after(node: &mut TestNode, from_index: u64, after: Vec<u8>) -> Re
 /// The next answer with events.
 async fn next(events: &mut Streaming<WatchLedgerResponse>) -> WatchLedgerResponse {
     loop {
-        let answer = timeout(SOON, events.message()).await.unwrap().unwrap().unwrap();
+        let answer = timeout(PATIENCE, events.message()).await.unwrap().unwrap().unwrap();
         if answer.entry.is_some() {
             return answer;
         }
@@ -100,11 +98,11 @@ async fn a_silent_ledger_says_so_and_a_stopping_node_says_where_to_go_on() {
     let mut node = start_with_series().await;
     let mut events = watch(&mut node, 0).await.unwrap();
     let opened = next(&mut events).await;
-    let mark = timeout(SOON, events.message()).await.unwrap().unwrap().unwrap();
+    let mark = timeout(PATIENCE, events.message()).await.unwrap().unwrap().unwrap();
     assert_eq!((mark.entry.is_some(), mark.next_index >= opened.next_index), (false, true));
     node.close_ports();
     let status = loop {
-        match timeout(SOON, events.message()).await.unwrap() {
+        match timeout(PATIENCE, events.message()).await.unwrap() {
             Ok(answer) => assert!(answer.is_some_and(|mark| mark.entry.is_none()), "the end is an error"),
             Err(status) => break status,
         }
@@ -130,7 +128,10 @@ async fn place_batches(node: &mut TestNode) -> Vec<String> {
             quantity: 1,
         };
         let commands = batch.iter().map(|order| v1::Command { command: Some(Command::PlaceOrder(place(order))) }).collect();
-        node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap();
+        let answer = node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap().into_inner();
+        for result in answer.results {
+            assert!(matches!(result.result, Some(v1::command_result::Result::PlaceOrder(_))), "{result:?}");
+        }
         node.client.void_order(VoidOrderRequest { order_id: orders[0].clone() }).await.unwrap_err();
     }
     orders
@@ -155,16 +156,19 @@ async fn who_stops_reading_holds_up_no_command_is_closed_with_its_position_and_g
         let request = WatchLedgerRequest { from_index: 0, after: Vec::new() };
         unread.push(idler.watch_ledger(request).await.unwrap().into_inner());
     }
-    let orders = place_batches(&mut node).await;
     let turned_away = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
-    assert_eq!(info(&turned_away).reason, "OVERLOADED", "every command was answered while nobody read a thing");
+    assert_eq!(info(&turned_away).reason, "OVERLOADED", "every place is taken");
+    // A command that waited until a watcher was closed would miss its own deadline.
+    const _: () = assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::LONG_ANSWER_READ_WITHIN.as_secs());
+    let orders = place_batches(&mut node).await;
 
     let end = node.status_when(|_| true).await.applied_index + 1;
-    let until = Instant::now() + limits::LONG_ANSWER_READ_WITHIN + SOON;
+    let until = Instant::now() + limits::LONG_ANSWER_READ_WITHIN + PATIENCE;
     let mut in_their_place = Vec::new();
     while in_their_place.len() < limits::WATCHES_MAX {
         in_their_place.extend(watch(&mut node, end).await);
         assert!(Instant::now() < until, "{} are still there", limits::WATCHES_MAX - in_their_place.len());
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
     drop(in_their_place);
     let (mut seen, mut last) = (Vec::new(), WatchLedgerResponse::default());

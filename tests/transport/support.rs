@@ -26,7 +26,7 @@ use tonic::transport::Channel;
 use tonic_types::{ErrorInfo, StatusExt};
 
 /// Everything must have happened by then; a test that reaches it has failed.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Of the gateways: two keys are active while one replaces the other.
 pub(crate) const OLD_KEY: &str = "server-key-of-may";

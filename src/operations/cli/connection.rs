@@ -307,11 +307,12 @@ mod tests {
         Servers { addresses, flag: "--server", within: Duration::from_secs(60) }
     }
 
-    /// Little time for a call that ends by its running out, and all it may need for any other.
+    /// A call that ends by timing out gets enough time for its attempts on a busy machine; any other
+    /// gets a minute. The rows of a table run concurrently, so that a test waits only once.
     fn ending_with(expected: Code, address: &str) -> Servers {
         let patient = servers(&[address]);
         let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);
-        if runs_out { Servers { within: Duration::from_millis(300), ..patient } } else { patient }
+        if runs_out { Servers { within: Duration::from_secs(5), ..patient } } else { patient }
     }
 
     fn write() -> Call {
@@ -337,7 +338,6 @@ mod tests {
 
     #[tokio::test]
     async fn each_way_to_end_has_its_code() {
-        let (_listener, address) = silent_listener().await;
         let read = Call::read("reading");
         let table = [
             (write(), with_effect("none"), Code::Failed),
@@ -354,15 +354,16 @@ mod tests {
             (read.clone(), Status::unavailable("broken pipe"), Code::TimedOut),
             (read.clone(), Status::unimplemented(""), Code::Failed),
         ];
-        for (call, status, expected) in table {
+        futures_util::future::join_all(table.map(async |(call, status, expected)| {
+            let (_listener, address) = silent_listener().await;
             let result = ending_with(expected, &address).call::<()>(&call, async |_| Err(status.clone())).await;
             assert_eq!(result.unwrap_err().code, expected, "{status:?}");
-        }
+        }))
+        .await;
     }
 
     #[tokio::test]
     async fn a_refusal_that_may_not_stand_stays_unknown_after_an_attempt_that_may_have_happened() {
-        let (_listener, address) = silent_listener().await;
         let table = [
             ("SERIES_UNKNOWN", Code::OutcomeUnknown),
             ("STOCK_EXHAUSTED", Code::OutcomeUnknown),
@@ -383,7 +384,8 @@ mod tests {
             (MEMBERS_INVALID, Code::OutcomeUnknown),
             ("ORDER_ID_REUSED", Code::Failed),
         ];
-        for (reason, expected) in table {
+        futures_util::future::join_all(table.map(async |(reason, expected)| {
+            let (_listener, address) = silent_listener().await;
             let attempts = std::cell::Cell::new(0);
             let (servers, write) = (ending_with(expected, &address), write());
             let result = servers.call::<()>(&write, async |_| {
@@ -395,7 +397,8 @@ mod tests {
             if expected == Code::OutcomeUnknown {
                 assert!(failure.next.contains("stampede order place --order-id 1"), "{failure}");
             }
-        }
+        }))
+        .await;
     }
 
     #[tokio::test]

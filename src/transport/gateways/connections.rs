@@ -215,10 +215,12 @@ mod tests {
         }
     }
 
-    async fn connection(port: &Port, head: &str) -> TcpStream {
-        let mut stream = TcpStream::connect(&port.address).await.unwrap();
-        stream.write_all(head.as_bytes()).await.unwrap();
-        stream
+    /// Blocks the test's only thread, so `head` has arrived before the server starts its timeouts.
+    fn connection(port: &Port, head: &str) -> TcpStream {
+        let mut stream = std::net::TcpStream::connect(&port.address).unwrap();
+        io::Write::write_all(&mut stream, head.as_bytes()).unwrap();
+        stream.set_nonblocking(true).unwrap();
+        TcpStream::from_std(stream).unwrap()
     }
 
     /// All that comes until the other end closes.
@@ -236,26 +238,26 @@ mod tests {
     async fn who_sends_and_never_reads_keeps_nobody_out() {
         // With the last place it would be closed behind its first answer.
         let port = port(Bounds { answer_within: SHORT, ..bounds(2) }).await;
-        let mut deaf = connection(&port, "").await;
+        let mut deaf = connection(&port, "");
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);
         while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("it is given up").is_ok() {}
-        assert!(answer(connection(&port, &request("/")).await).await.ends_with("done"));
+        assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
     #[tokio::test]
     async fn half_a_head_is_not_waited_for() {
         let port = port(Bounds { head_within: SHORT, ..bounds(10) }).await;
-        assert!(!answer(connection(&port, "GET / HTTP/1.1\r\nho").await).await.contains("200 OK"));
-        assert!(answer(connection(&port, &request("/")).await).await.ends_with("done"));
+        assert!(!answer(connection(&port, "GET / HTTP/1.1\r\nho")).await.contains("200 OK"));
+        assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
     #[tokio::test]
     async fn who_waits_for_a_place_gets_it_after_the_answer_to_another_which_is_not_cut_short() {
         let port = port(Bounds { kept_for: SHORT, ..bounds(1) }).await;
         // It would stay.
-        let mut first = connection(&port, "GET /slow HTTP/1.1\r\nhost: node\r\n\r\n").await;
+        let mut first = connection(&port, "GET /slow HTTP/1.1\r\nhost: node\r\n\r\n");
         timeout(LONG, port.begun.notified()).await.unwrap();
-        let mut next = connection(&port, &request("/")).await;
+        let mut next = connection(&port, &request("/"));
         assert!(timeout(SHORT * 4, next.read(&mut [0; 1])).await.is_err(), "it has no place yet");
         assert!(timeout(SHORT, first.read(&mut [0; 1])).await.is_err(), "its notice came whole");
         port.go_on.notify_one();
@@ -268,16 +270,9 @@ mod tests {
     async fn of_whole_notices_that_come_all_at_once_each_is_answered() {
         let port = port(bounds(2)).await;
         // All are there before this thread gets to the first.
-        let sent: Vec<_> = (0..20)
-            .map(|_| {
-                let mut stream = std::net::TcpStream::connect(&port.address).unwrap();
-                io::Write::write_all(&mut stream, request("/").as_bytes()).unwrap();
-                stream.set_nonblocking(true).unwrap();
-                stream
-            })
-            .collect();
+        let sent: Vec<_> = (0..20).map(|_| connection(&port, &request("/"))).collect();
         for stream in sent {
-            let told = answer(TcpStream::from_std(stream).unwrap()).await;
+            let told = answer(stream).await;
             assert!(told.starts_with("HTTP/1.1 "), "closed without an answer: {told:?}");
         }
     }
@@ -285,10 +280,10 @@ mod tests {
     #[tokio::test]
     async fn connections_on_which_no_whole_notice_came_keep_nobody_out() {
         let port = port(Bounds { kept_for: SHORT, ..bounds(2) }).await;
-        let mut silent = connection(&port, "").await;
-        let _half = connection(&port, "GET / HT").await;
+        let mut silent = connection(&port, "");
+        let _half = connection(&port, "GET / HT");
         for _ in 0..3 {
-            assert!(answer(connection(&port, &request("/")).await).await.ends_with("done"));
+            assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
         }
         assert_eq!(timeout(LONG, silent.read(&mut [0; 1])).await.unwrap().unwrap(), 0, "it is closed");
     }
@@ -296,10 +291,10 @@ mod tests {
     #[tokio::test]
     async fn a_stop_waits_for_what_is_under_way_and_for_half_a_head_not_longer_than_for_an_answer() {
         let port = port(Bounds { answer_within: SHORT * 10, ..bounds(10) }).await;
-        let under_way = connection(&port, &request("/slow")).await;
-        let _half = connection(&port, "GET / HT").await;
+        let under_way = connection(&port, &request("/slow"));
+        let _half = connection(&port, "GET / HT");
         // Both are taken: this one came behind them.
-        assert!(answer(connection(&port, &request("/")).await).await.ends_with("done"));
+        assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
         port.stop.send_replace(true);
         port.go_on.notify_one();
         assert!(answer(under_way).await.ends_with("done"));

@@ -283,13 +283,17 @@ mod tests {
     const ORDER: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
     /// Takes every command, and has no answer to any.
-    #[derive(Clone)]
-    struct Taker;
+    #[derive(Clone, Default)]
+    struct Taker {
+        /// The time that each submission was allowed.
+        timeouts: Arc<std::sync::Mutex<Vec<Duration>>>,
+    }
 
     impl LedgerNode for Taker {
         type View = <ClusterNode as LedgerNode>::View;
 
-        async fn submit(&self, _: Vec<Command>, _: Duration) -> Result<Submitted, SubmitError> {
+        async fn submit(&self, _: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+            self.timeouts.lock().unwrap().push(within);
             Ok(Submitted { term: 1, replies: Vec::new() })
         }
 
@@ -332,15 +336,31 @@ mod tests {
         ]
     }
 
-    #[tokio::test]
-    async fn while_notices_are_turned_away_new_orders_are_too() {
+    /// Serves webhooks until the sender is dropped.
+    async fn serve(node: Taker, metrics: Arc<NoticeMetrics>) -> (String, Edge<Taker>, watch::Sender<bool>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let edge = Edge::start(Taker, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
+        let edge = Edge::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
         let gateways =
             Gateways { secrets: Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] }, midtrans_status: None };
-        let (metrics, (_port, stop)) = (Arc::<NoticeMetrics>::default(), watch::channel(false));
-        tokio::spawn(serve_webhooks(listener, edge.clone(), gateways, metrics.clone(), stop));
+        let (port, stop) = watch::channel(false);
+        tokio::spawn(serve_webhooks(listener, edge.clone(), gateways, metrics, stop));
+        (address, edge, port)
+    }
+
+    #[tokio::test]
+    async fn a_payment_may_wait_for_consensus_no_longer_than_its_gateway_is_promised() {
+        let node = Taker::default();
+        let (address, _edge, _port) = serve(node.clone(), Arc::default()).await;
+        answer(&address, &notice()).await;
+        let timeouts = node.timeouts.lock().unwrap();
+        assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_ANSWER_WITHIN), "{timeouts:?}");
+    }
+
+    #[tokio::test]
+    async fn while_notices_are_turned_away_new_orders_are_too() {
+        let metrics = Arc::<NoticeMetrics>::default();
+        let (address, edge, _port) = serve(Taker::default(), metrics.clone()).await;
         let mut under_way: Vec<_> = std::iter::from_fn(|| edge.room().enter(Kind::Notice)).collect();
         assert_eq!(under_way.len(), limits::WEBHOOK_NOTICES_MAX);
 
