@@ -1,26 +1,38 @@
-//! What is for drills cannot get into a release: the compiler refuses it.
+//! Drill controls and planted bugs cannot get into a release: the compiler refuses them.
 
-use std::path::Path;
 use std::process::Command;
 
-/// As in a release: without our own debug assertions. Of the dependencies, which have none in any profile, nothing is built anew.
-const AS_IN_A_RELEASE: &str = "profile.dev.debug-assertions=false";
+use crate::support::said;
 
-fn refusal_of(feature: &str) -> Option<String> {
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("the target directory");
-    let built = Command::new(env!("CARGO"))
-        .args(["rustc", "--locked", "--offline", "--lib", "--features", feature, "--config", AS_IN_A_RELEASE])
-        .env("CARGO_TARGET_DIR", target)
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .output()
-        .expect("cargo runs");
-    (!built.status.success()).then(|| String::from_utf8_lossy(&built.stderr).into_owned())
+/// Compiles `src/lib.rs`, which holds the guard, and returns the errors. Its modules are left out,
+/// so that no dependency has to be built.
+fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
+    let folder = tempfile::tempdir().unwrap();
+    let root: Vec<&str> = include_str!("../../src/lib.rs").lines().filter(|line| !line.starts_with("pub mod ")).collect();
+    let path = folder.path().join("lib.rs");
+    std::fs::write(&path, root.join("\n")).unwrap();
+    let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    rustc.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "--out-dir"]).args([folder.path(), &path]);
+    rustc.arg(format!("-Cdebug-assertions={debug_assertions}"));
+    rustc.args(feature.map(|feature| format!("--cfg=feature=\"{feature}\"")));
+    let output = rustc.output().expect("rustc runs");
+    (!output.status.success()).then(|| said(&output))
 }
 
 #[test]
 fn a_release_with_drill_controls_or_planted_bugs_does_not_compile() {
+    assert_eq!(errors_of(None, false), None, "a release without them compiles");
     for feature in ["drill-controls", "planted-bugs"] {
-        let told = refusal_of(feature).unwrap_or_else(|| panic!("{feature} compiled"));
-        assert!(told.contains("a release cannot contain them"), "{feature}: {told}");
+        assert_eq!(errors_of(Some(feature), true), None, "a drill build with {feature} compiles");
+        let errors = errors_of(Some(feature), false).unwrap_or_else(|| panic!("{feature} compiled"));
+        assert!(errors.contains("a release cannot contain them"), "{feature}: {errors}");
     }
+}
+
+/// The guard recognises a release by this.
+#[test]
+fn the_release_profile_has_no_debug_assertions() {
+    let manifest: toml::Table = toml::from_str(include_str!("../../Cargo.toml")).unwrap();
+    let release = manifest["profile"]["release"].to_string();
+    assert!(!release.contains("debug-assertions = true"), "{release}");
 }

@@ -30,7 +30,8 @@ pub fn stem(path: &Path) -> String {
 }
 
 pub fn promtool(arguments: &[&str], files: &[PathBuf]) -> Output {
-    Command::new("promtool").args(arguments).args(files).output().unwrap()
+    // Fewer garbage collections: promtool's heap is small and short-lived.
+    Command::new("promtool").env("GOGC", "400").args(arguments).args(files).output().unwrap()
 }
 
 /// What it said, if it is not content.

@@ -4,6 +4,7 @@
 //! Needs promtool, which Debian has in its package `prometheus` (`make prometheus`).
 
 mod files;
+mod pruning;
 mod queries;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,10 +49,8 @@ fn each_alert_fires_when_its_test_says_and_not_otherwise() {
     if !has("promtool") {
         return;
     }
-    // Days of samples: one file after another takes a minute.
     std::thread::scope(|scope| {
-        let running: Vec<_> =
-            test_files().into_iter().map(|file| scope.spawn(move || promtool(&["test", "rules"], &[file]))).collect();
+        let running: Vec<_> = test_files().into_iter().map(|file| scope.spawn(move || pruning::test_rules(&file))).collect();
         running.into_iter().for_each(|test| assert_good(&test.join().unwrap()));
     });
 }
