@@ -75,7 +75,7 @@ fn v2_a_voided_serial_that_is_sold_again() {
         let op = answer(run, 5, is_void).op;
         let Request::VoidOrder { order: voided } = request_of(run, op) else { unreachable!() };
         let first = issued_numbers(run, voided);
-        let answer = answer(run, 1_500, is_issue);
+        let answer = answer(run, 500, is_issue);
         let shown = serials(answer);
         shown.first_number = first;
         shown.codes = stampede_chaos::serial_code::SerialCodes::new(KEY).fold(SERIES, first, shown.quantity);

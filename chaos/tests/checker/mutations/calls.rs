@@ -79,7 +79,7 @@ fn v10_an_issued_order_that_waits_again() {
 #[test]
 fn v10_and_v11_a_stale_read() {
     flags(&["V11", "V10"], |run| {
-        let answer = answer(run, 2_000, is_issued_order);
+        let answer = answer(run, 700, is_issued_order);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
         read.read_index = read.read_index.map(|index| index - 10);
         Some(answer.op)
@@ -313,7 +313,7 @@ fn v11_a_read_that_does_not_say_what_it_is_good_for() {
 fn v11_a_first_execution_that_was_answered_as_a_replay() {
     flags(&["V11"], |run| {
         let answer =
-            answer(run, 70, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. })));
+            answer(run, 20, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. })));
         written(answer).receipt.replayed = true;
         Some(answer.op)
     });

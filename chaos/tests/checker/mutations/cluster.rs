@@ -102,7 +102,7 @@ fn v20_a_run_that_killed_too_few_leaders() {
 #[test]
 fn v16_an_answer_of_an_older_term_than_its_entry() {
     flags(&["V16"], |run| {
-        let answer = answer(run, 1_500, is_placed);
+        let answer = answer(run, 500, is_placed);
         written(answer).receipt.term = 0;
         Some(answer.op)
     });

@@ -97,16 +97,14 @@ fn an_issued_order_whose_placing_the_history_lacks_is_the_tools_failure_and_not_
 
 #[test]
 fn the_beginning_of_a_clean_history_is_inconclusive_wherever_it_ends() {
-    let whole = clean(SEED, 400, PER_ROUND).records;
-    let cuts = (0..whole.len() - 1).step_by(whole.len() / 150);
-    let long = clean(SEED, ORDERS, PER_ROUND).records;
-    let runs = cuts
-        .map(|cut| (400, whole[..cut].to_vec()))
-        .chain((1..20).map(|part| (ORDERS, long[..long.len() * part / 20].to_vec())));
-    for (orders, records) in runs {
-        let cut = records.len();
-        let verdict = judged(&Run { records, ..clean(SEED, orders, PER_ROUND) });
-        assert_eq!(verdict.exit(), Exit::Inconclusive, "{orders} orders, cut at {cut}: {}", summary(&verdict));
+    for (orders, per_round, cuts) in [(400, 24, 150), (ORDERS, PER_ROUND, 20)] {
+        let mut run = clean(SEED, orders, per_round);
+        let length = run.records.len();
+        for cut in (0..length - 1).step_by(length / cuts).rev() {
+            run.records.truncate(cut);
+            let verdict = judged(&run);
+            assert_eq!(verdict.exit(), Exit::Inconclusive, "{orders} orders, cut at {cut}: {}", summary(&verdict));
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use super::*;
 #[test]
 fn v1_an_acknowledged_order_that_no_replica_holds() {
     flags(&["V1"], |run| {
-        let answer = answer(run, 900, is_issue);
+        let answer = answer(run, 600, is_issue);
         let (op, first) = (answer.op, serials(answer).first_number);
         for scan in run.scans.values_mut() {
             scan.retain(|item| match &item.item {
@@ -20,26 +20,27 @@ fn v1_an_acknowledged_order_that_no_replica_holds() {
     });
 }
 
+/// Large enough to be checked in several stacks of lots, which a small run is not.
 #[test]
-fn among_a_million_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
-    let shape = Shape { orders: 340_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 10_000 };
+fn among_200_000_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
+    let shape = Shape { orders: 68_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 2_000 };
     let mut run = clean_of(SEED, shape);
-    let [mut deleted, mut one, mut other] = [40_000, 80_000, 120_000].map(|nth| answer(&mut run, nth, is_issue).clone());
+    let [mut deleted, mut one, mut other] = [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
     let first = serials(&mut deleted).first_number;
     let is_deleted =
         |order: &stampede_chaos::proto::v1::Order| order.serials.as_ref().is_some_and(|its| its.first_number == first);
     in_scans(&mut run, |items| {
         items.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if is_deleted(order)));
-        items.push(items[50_000].clone());
+        items.push(items[10_000].clone());
     });
     *serials(answer_of(&mut run, one.op)) = serials(&mut other).clone();
     *serials(answer_of(&mut run, other.op)) = serials(&mut one).clone();
-    let altered = answer(&mut run, 160_000, is_issue);
+    let altered = answer(&mut run, 32_000, is_issue);
     serials(altered).codes.fold ^= 1;
     let altered = altered.op;
 
     let verdict = judged(&run);
-    assert!(verdict.calls.total > 1_000_000, "{}", verdict.calls.total);
+    assert!(verdict.calls.total > 200_000, "{}", verdict.calls.total);
     let shown = |id| verdict.invariants.iter().filter(move |finding| finding.id == id).flat_map(|finding| &finding.shown);
     for (id, guilty) in [("V1", deleted.op), ("V11", one.op), ("V11", other.op), ("V3", altered)] {
         assert!(shown(id).any(|shown| shown.ops.contains(&guilty.0)), "{id}, {}: {}", guilty.0, summary(&verdict));
@@ -96,7 +97,7 @@ fn v3_a_code_that_does_not_verify() {
 
 /// All payments in one batch, of more codes than an answer has room for; the last answer to a repeated notice has none.
 fn a_batch_beyond_its_codes(orders: u32) -> Run {
-    let mut run = clean(SEED, orders, PER_ROUND);
+    let mut run = clean(SEED, orders, 24);
     for record in &mut run.records {
         if let Record::Invoke(Invoke { batch, request: Request::RecordPayment { .. }, .. }) = record {
             *batch = 1;
@@ -114,7 +115,7 @@ fn a_batch_beyond_its_codes(orders: u32) -> Run {
 fn v3_v8_and_v17_an_answer_to_a_batch_may_lack_codes_beyond_its_bound_and_no_sooner() {
     let verdict = judged(&a_batch_beyond_its_codes(12_000));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
-    let verdict = judged(&a_batch_beyond_its_codes(ORDERS));
+    let verdict = judged(&a_batch_beyond_its_codes(3_000));
     let broken: Vec<&str> =
         verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
     assert_eq!(broken, ["V3"], "{}", summary(&verdict));
@@ -284,7 +285,7 @@ fn v1_a_record_that_nothing_in_the_log_made() {
 fn v1_a_payment_that_only_an_unknown_call_made_and_no_replica_kept() {
     flags(&["V1"], |run| {
         // Nobody was told of it: the log alone has it.
-        let op = answer(run, 900, is_issue).op;
+        let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         for record in &mut run.records {
             if let Record::Return(answer) = record
@@ -360,7 +361,7 @@ fn v5_a_scan_with_a_key_that_is_there_twice() {
 #[test]
 fn v7_a_charge_that_was_accepted_and_is_not_in_the_ledger() {
     flags(&["V7", "V1"], |run| {
-        let op = answer(run, 900, is_issue).op;
+        let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| {
             items.retain(|item| match &item.item {
@@ -384,7 +385,7 @@ fn charged(run: &mut Run, n: usize) -> &mut ProviderEvent {
 #[test]
 fn v7_a_charge_whose_notice_was_refused_for_good() {
     flags(&["V7"], |run| {
-        let answer = answer(run, 900, is_issue);
+        let answer = answer(run, 600, is_issue);
         let (op, place) = (answer.op, Some(written(answer).receipt.place));
         answer.outcome = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "".into(), place, term: 1 };
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };

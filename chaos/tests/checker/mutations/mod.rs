@@ -22,8 +22,10 @@ use stampede_chaos::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 
 const SEED: u64 = 7;
+/// Small, because nearly every test checks such a run. It needs this many rounds, though: after a
+/// shorter one V14 is inconclusive, which `clean_runs_are_held` would report.
 const ORDERS: u32 = 1_000;
-const PER_ROUND: usize = 24;
+const PER_ROUND: usize = 8;
 
 fn judged(run: &Run) -> Verdict {
     let folder = tempfile::tempdir().unwrap();
@@ -169,7 +171,7 @@ fn clean_runs_are_held() {
         let verdict = judged(&clean(seed, ORDERS, PER_ROUND));
         assert_eq!(verdict.verdict, Ruling::Held, "seed {seed}: {}", summary(&verdict));
         assert_eq!(verdict.leader_kills, 2);
-        assert!(verdict.orders_issued > 2_000);
+        assert!(verdict.orders_issued > u64::from(ORDERS) * 2 / 3);
         assert!(verdict.write_pause_ms.max.is_some_and(|max| (300.0..400.0).contains(&max)), "{:?}", verdict.write_pause_ms);
         // V15 needs a bound, and has tests of its own.
         assert!(
@@ -211,7 +213,7 @@ const FAILURES_CHECKED: [u64; 5] = [1_030, 89, 0, 1, 40];
 
 #[test]
 fn each_check_looks_at_all_that_the_clean_run_has() {
-    let verdict = judged(&clean(SEED, 1_000, PER_ROUND));
+    let verdict = judged(&clean(SEED, 1_000, 24));
     assert!(verdict.invariants.iter().all(|finding| finding.violations == 0), "{}", summary(&verdict));
     let checked: Vec<(&str, u64)> = verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
     let failures: Vec<u64> = verdict.failures_2024.iter().map(|failure| failure.checked).collect();
@@ -231,7 +233,10 @@ fn the_reports_say_what_the_verdict_says() {
     let json: serde_json::Value = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
     assert_eq!((&json["schema"], &json["verdict"], &json["leader_kills"]), (&1.into(), &"violated".into(), &2.into()));
     assert_eq!(json["faults"]["kill-leader"], 2);
-    assert!(json["judged_in_ms"].as_u64().unwrap() > 0 && json["calls"]["total"].as_u64().unwrap() > 9_000, "{json:#}");
+    assert!(
+        json["judged_in_ms"].as_u64().unwrap() > 0 && json["calls"]["total"].as_u64().unwrap() > 3 * u64::from(ORDERS),
+        "{json:#}"
+    );
     let junit = std::fs::read_to_string(run.junit()).unwrap();
     assert!(junit.contains("tests=\"27\"") && junit.contains("failures=\"1\""), "{junit}");
     let page = std::fs::read_to_string(run.report()).unwrap();

@@ -10,6 +10,8 @@ fn v14_writes_that_came_back_too_late() {
         let killed_ns = last_kill_ns(run);
         for record in &mut run.records {
             if let Record::Invoke(invoke) = record
+                // A retry has to stay behind the end of the call that it repeats.
+                && invoke.purpose != Purpose::Retry
                 && (killed_ns..killed_ns + 350_000_000).contains(&invoke.at_ns)
             {
                 invoke.at_ns -= 290_000_000;
@@ -50,6 +52,8 @@ pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {
     for record in &mut run.records {
         if let Record::Return(answer) = record
             && answer.at_ns > killed_ns
+            // A call that was given up has to end before its retry begins.
+            && !matches!(answer.outcome, Outcome::Unknown { .. })
         {
             answer.at_ns += 400_000_000;
         }
@@ -147,7 +151,7 @@ fn v14_no_fresh_write_succeeds() {
 
 #[test]
 fn v14_a_run_that_is_sold_out_is_not_dead() {
-    let run = clean_with(SEED, ORDERS, PER_ROUND, 3_000);
+    let run = clean_with(SEED, ORDERS, PER_ROUND, ORDERS.into());
     let verdict = judged(&run);
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     assert!(verdict.calls.refused > 500, "{:?}", verdict.calls);
