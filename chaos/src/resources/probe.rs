@@ -119,7 +119,8 @@ mod tests {
             Ok(looks.get() == nth)
         };
         assert!(felt("never", || nth(3)).is_ok());
-        let error = felt_within(Duration::ZERO, "a process is let at a processor as often as it wants", || Ok(false)).unwrap_err();
+        let error =
+            felt_within(Duration::ZERO, "a process is let at a processor as often as it wants", || Ok(false)).unwrap_err();
         assert!(error.to_string().contains("as often as it wants"), "{error}");
     }
 }

@@ -10,7 +10,7 @@ use crate::support::{Killed, TOOL, shared, until};
 
 /// No nodes: one never answers, and ends with its standard input; the other ends when the key was typed.
 const SILENT: &str = "#!/bin/sh\nexec cat\n";
-const ENDS: &str = "#!/bin/sh\nuntil [ -e typed ]; do sleep 0.01; done\nexit 1\n";
+const ENDS: &str = "#!/bin/sh\nuntil [ -e \"${0%/*}/typed\" ]; do sleep 0.01; done\nexit 1\n";
 /// What xterm and its kin take for: the other screen, and back.
 const ENTER: &str = "\x1b[?1049h";
 const LEAVE: &str = "\x1b[?1049l";

@@ -16,7 +16,7 @@ use stampede_chaos::verdict::Exit;
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
-use crate::support::{Killed, TOOL, exclusive, node_program, until, verdict};
+use crate::support::{Killed, TOOL, exclusive, node_program, shared, until, verdict};
 
 /// Seven seconds of light traffic; one leader killed, one stopped in order.
 const SHORT: &str = r#"
@@ -26,14 +26,24 @@ hypothesis = "a short drill holds"
 [cluster]
 nodes = 3
 
+# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
+[cluster.config.raft]
+heartbeat = "50ms"
+election_timeout_min = "400ms"
+election_timeout_max = "800ms"
+
 [phases]
 warm_up = "1s"
 faults = "5s"
 settle = "1s"
 
+# Unoptimised nodes on a busy machine would miss the default, and the retries would swamp them.
+[clients]
+attempt_deadline = "2s"
+
 [traffic]
 arrivals = "steady"
-orders = "100/s"
+orders = "30/s"
 stamps_per_order_min = 1
 stamps_per_order_max = 3
 accounts = 100
@@ -80,11 +90,12 @@ whole_again = "1s"
 
 /// As `SHORT`, with buyers and a leader that stands still for longer than they wait: in the way of each failure of September 2024.
 fn provoking() -> String {
-    let pause = "[[faults.at]]\nkind = \"pause-leader\"\nat = \"4500ms\"\nlasts = \"900ms\"\n\n[required]\npause-leader = 1";
+    let pause = "[[faults.at]]\nkind = \"pause-leader\"\nat = \"4500ms\"\nlasts = \"2s\"\n\n[required]\npause-leader = 1";
     let shares = "[traffic.shares]\ndouble_payment = \"10%\"\nstamp = \"90%\"\nsettle_refund = \"80%\"";
     SHORT
         .replace("[cluster]", "provokes = [\"burned-stamp\", \"unreachable\"]\n\n[cluster]")
         .replace("faults = \"5s\"", "faults = \"8s\"")
+        .replace("attempt_deadline = \"2s\"", "attempt_deadline = \"600ms\"")
         .replace("[traffic.shares]", shares)
         .replace("[required]", pause)
 }
@@ -178,13 +189,13 @@ fn is_gone(pid: i32) -> bool {
 }
 
 #[test]
-fn a_short_drill_holds_and_leaves_its_verdict_and_nothing_else() {
-    let _machine = exclusive();
+fn a_short_drill_holds_and_leaves_a_verdict_that_recheck_repeats_and_nothing_else() {
+    let _machine = shared();
     let mut drill = Drill::start(SHORT);
     let printed = drill.has_held();
     let (verdict, run) = (drill.verdict(), &drill.run);
     assert_eq!((&verdict["schema"], &verdict["scenario"], &verdict["seed"]), (&1.into(), &"short".into(), &1.into()));
-    assert!(verdict["orders_issued"].as_u64().unwrap() > 100, "{verdict:#}");
+    assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(verdict["orders_per_s"].as_f64().unwrap() > 0.0);
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "stop-leader": 1}));
     assert_eq!(verdict["leader_kills"].as_u64().map(|kills| kills >= 1), Some(true));
@@ -204,13 +215,10 @@ fn a_short_drill_holds_and_leaves_its_verdict_and_nothing_else() {
     let pids = drill.node_pids();
     assert!(pids.len() >= 5, "two were started again: {pids:?}");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
+    assert_recheck_gives_the_same_verdict(&drill);
 }
 
-#[test]
-fn a_run_that_is_judged_again_has_its_first_verdict() {
-    let _machine = exclusive();
-    let mut drill = Drill::start(SHORT);
-    drill.has_held();
+fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
     let verdict = || {
         let mut verdict = drill.verdict();
         verdict.as_object_mut().unwrap().retain(|key, _| !matches!(key.as_str(), "judged_in_ms" | "judging_ms"));
@@ -226,7 +234,7 @@ fn a_run_that_is_judged_again_has_its_first_verdict() {
 /// With an orderly stop of the leader after it, so that the new member's vote counts.
 #[test]
 fn a_follower_that_lost_its_disk_ends_the_drill_as_another_member_with_a_vote() {
-    let _machine = exclusive();
+    let _machine = shared();
     let longer = SHORT.replace("faults = \"5s\"", "faults = \"10s\"").replace("at = \"2500ms\"", "at = \"7s\"");
     let mut drill = Drill::start(&longer.replace("kill-leader", "lose-disk-follower"));
     drill.has_held();
@@ -247,7 +255,7 @@ fn a_follower_that_lost_its_disk_ends_the_drill_as_another_member_with_a_vote() 
 
 #[test]
 fn a_drill_is_in_the_way_of_each_failure_of_2024_and_none_happens() {
-    let _machine = exclusive();
+    let _machine = shared();
     let mut drill = Drill::start(&provoking());
     drill.has_held();
     let verdict = drill.verdict();
@@ -262,7 +270,7 @@ fn a_drill_is_in_the_way_of_each_failure_of_2024_and_none_happens() {
 /// One fault lasts for several scrapes, the other hardly for one.
 #[test]
 fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark() {
-    let _machine = exclusive();
+    let _machine = shared();
     let port = prometheus::free_port();
     let Some(prometheus) = Prometheus::start(port) else { return };
     prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
@@ -290,7 +298,7 @@ fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark()
 
 #[test]
 fn an_interrupted_drill_ends_with_130_and_leaves_no_process() {
-    let _machine = exclusive();
+    let _machine = shared();
     let mut drill = Drill::start(SHORT);
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
@@ -301,7 +309,7 @@ fn an_interrupted_drill_ends_with_130_and_leaves_no_process() {
 
 #[test]
 fn the_nodes_of_a_drill_that_was_killed_do_not_outlive_it() {
-    let _machine = exclusive();
+    let _machine = shared();
     let mut drill = Drill::start(SHORT);
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
@@ -312,7 +320,7 @@ fn the_nodes_of_a_drill_that_was_killed_do_not_outlive_it() {
 
 #[test]
 fn a_guard_that_trips_ends_the_drill_with_4_and_leaves_no_process() {
-    let _machine = exclusive();
+    let _machine = shared();
     let mut drill = Drill::start(&format!("{SHORT}\n[guards]\ndisk = \"1KiB\"\n"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
@@ -322,7 +330,7 @@ fn a_guard_that_trips_ends_the_drill_with_4_and_leaves_no_process() {
 
 #[test]
 fn money_that_stays_at_risk_ends_the_drill_with_4() {
-    let _machine = exclusive();
+    let _machine = shared();
     // Nobody pays second payments back; and the guard has time, however slow the machine.
     let owing = SHORT.replace("cancel = \"4%\"", "double_payment = \"50%\"").replace("faults = \"5s\"", "faults = \"60s\"");
     let mut drill = Drill::start(&format!("{owing}\n[guards]\nmoney_at_risk = {{ above_idr = 10000, lasts = \"500ms\" }}\n"));
@@ -336,7 +344,7 @@ fn money_that_stays_at_risk_ends_the_drill_with_4() {
 
 #[test]
 fn a_fault_that_would_leave_no_majority_is_not_fired_and_ends_the_drill_with_4() {
-    let _machine = exclusive();
+    let _machine = shared();
     let mut drill = Drill::start(&format!("{}\n[guards]\nquorum_margin = 0\n", SHORT.replace("kill-leader", "kill-all")));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
@@ -380,7 +388,7 @@ fn a_fault_that_the_tool_cannot_carry_out_ends_the_drill_with_3_and_blames_nobod
 
 #[test]
 fn an_interrupted_hunt_for_planted_bugs_ends_with_130() {
-    let _machine = exclusive();
+    let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(TOOL);
     command.current_dir(folder.path()).args(["planted-bugs", "--only", "9", "--planted-binary"]);

@@ -1,37 +1,170 @@
-//! Part of what a release is held to, one scenario for each means by which nodes are hurt: real nodes, and the tool as it is shipped.
-//!
-//! What a run says of time is printed and decides nothing (`support::verdict`): this machine may do much else. All else must hold, and of
-//! the leaders that are cut one way for two seconds, one must give way.
-//!
-//! It needs the `stampede` program beside the tool, as `make test` builds it. `make drills` runs them all, with seed after seed.
+//! One short drill for each way of hurting a node that no other test covers, and the `suite`
+//! command. `make drills` runs the full scenarios, with several seeds.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
-use stampede_chaos::history::{FaultEvent, FaultStage, HistoryReader, NodeRole, Record, RunFacts, RunFolder, StatusSample};
+use stampede_chaos::history::{FaultEvent, FaultStage, HistoryReader, NodeRole, Record, StatusSample};
+use tempfile::TempDir;
 
-use crate::support::requires::skip;
-use crate::support::{Killed, TOOL, exclusive, node_program, verdict};
+use crate::support::requires::{has_disks, has_groups};
+use crate::support::{TOOL, exclusive, node_program, shared, verdict};
 
-/// Killed processes; an office that moves while its holder is killed; a leader that is not heard, or hears nobody; disks without power, of all
-/// at once; a kernel that takes memory away.
-const SCENARIOS: [&str; 5] = ["smoke", "kill-handover", "isolate-leader-one-way", "power-cut", "limit-memory"];
-/// All of them, one after the other: four and a half minutes on two cores. What takes so long hangs.
-const WITHIN: Duration = Duration::from_secs(20 * 60);
-/// Between two looks whether they are done.
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+/// Light traffic. The guards end a run that hangs.
+const BASE: &str = r#"
+name = "short"
+hypothesis = "nothing is lost, doubled or wrong, and service comes back"
 
-/// What `support::verdict` cannot see without V14. One cut of each kind is enough: a busy machine may not finish every election before the heal.
-fn never_gave_way(run: &Path) -> Vec<String> {
-    let folder = RunFolder::open(run).unwrap();
-    if RunFacts::read(&folder).unwrap().scenario != "isolate-leader-one-way" {
-        return Vec::new();
+[cluster]
+nodes = 3
+
+# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
+[cluster.config.raft]
+heartbeat = "50ms"
+election_timeout_min = "400ms"
+election_timeout_max = "800ms"
+# Snapshots and purges happen during the run, so that a fault can interrupt one.
+snapshot_after_entries = 200
+entries_kept_after_snapshot = 100
+
+# Unoptimised nodes on a busy machine would miss the default, and the retries would swamp them.
+[clients]
+attempt_deadline = "2s"
+
+[traffic]
+like = "ordinary"
+orders = "30/s"
+
+[guards]
+wall_time = "5min"
+no_contact = "1min"
+"#;
+
+/// A temporary folder that is kept if the test fails.
+struct Evidence(TempDir);
+
+impl Drop for Evidence {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.disable_cleanup(true);
+            eprintln!("the run is kept in {}", self.0.path().display());
+        }
     }
-    let history = || HistoryReader::open(&folder.history()).unwrap().map_while(Result::ok);
-    let kinds = ["mute-leader", "deafen-leader"].into_iter().filter(|kind| !gave_way(kind, history()));
-    kinds.map(|kind| format!("no leader gave way during any {kind}")).collect()
+}
+
+/// Runs the tool in a new folder, and asserts that it made one run and that safety held in it.
+/// Returns the folder and the run in it.
+fn run_safely(scenario: Option<&str>, arguments: &[&str]) -> (Evidence, PathBuf) {
+    node_program();
+    let evidence = Evidence(tempfile::tempdir().unwrap());
+    let folder = evidence.0.path();
+    if let Some(scenario) = scenario {
+        std::fs::write(folder.join("short.toml"), scenario).unwrap();
+    }
+    let output = Command::new(TOOL).args(arguments).args(["--fail-on", "safety"]).current_dir(folder).output().unwrap();
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    let said = format!("{stdout}{stderr}");
+    let drills = std::fs::read_dir(folder.join("target/drills")).into_iter().flatten();
+    let runs: Vec<PathBuf> = drills.map(|run| run.unwrap().path()).collect();
+    let [run] = &runs[..] else { panic!("{runs:?}: {said}") };
+    assert_eq!(verdict::broken(run), Vec::<String>::new(), "{said}");
+    assert_eq!(output.status.code(), Some(0), "{said}");
+    (evidence, run.clone())
+}
+
+/// A drill whose fault phase has this length and these faults.
+fn drill(length: &str, faults: &str) -> (Evidence, PathBuf) {
+    let scenario = format!("{BASE}\n[phases]\nwarm_up = \"1s\"\nfaults = \"{length}\"\nsettle = \"2s\"\n{faults}");
+    run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"])
+}
+
+#[test]
+fn a_leader_killed_during_its_hand_over_loses_nothing() {
+    let _machine = shared();
+    // A kill can come too late to interrupt the hand-over, so there are several.
+    let faults = r#"
+        [faults]
+        at = [
+            { kind = "kill-handover", at = "100ms", lasts = "300ms" },
+            { kind = "kill-handover", at = "2s", lasts = "300ms" },
+            { kind = "kill-handover", at = "4s", lasts = "300ms" },
+            { kind = "kill-handover", at = "6s", lasts = "300ms" },
+        ]
+        [required]
+        kill-handover = 1
+    "#;
+    drill("8s", faults);
+}
+
+#[test]
+fn a_power_cut_of_all_nodes_the_leader_or_a_follower_loses_nothing() {
+    let _machine = shared();
+    if !has_disks() {
+        return;
+    }
+    let faults = r#"
+        [faults]
+        at = [
+            { kind = "power-cut-leader", at = "100ms", lasts = "200ms" },
+            { kind = "power-cut-follower", at = "3s", lasts = "200ms" },
+            { kind = "power-cut-all", at = "6s", lasts = "200ms" },
+        ]
+        [required]
+        power-cut-all = 1
+        power-cut-leader = 1
+        power-cut-follower = 1
+    "#;
+    drill("9s", faults);
+}
+
+#[test]
+fn a_node_killed_for_its_memory_loses_nothing() {
+    let _machine = shared();
+    if !has_groups() {
+        return;
+    }
+    let faults = r#"
+        [faults]
+        at = [
+            { kind = "limit-memory-follower", at = "100ms", lasts = "1500ms", limit = { memory = "16MiB" } },
+            { kind = "limit-memory-leader", at = "4s", lasts = "1500ms", limit = { memory = "16MiB" } },
+        ]
+        [required]
+        limit-memory-follower = 1
+        limit-memory-leader = 1
+    "#;
+    drill("8s", faults);
+}
+
+#[test]
+fn a_leader_that_is_cut_off_one_way_is_replaced_before_the_heal() {
+    let _machine = shared();
+    // Each cut lasts for many election timeouts: only a leader that never gives way outlasts it.
+    let faults = r#"
+        [faults]
+        at = [
+            { kind = "mute-leader", at = "100ms", lasts = "8s" },
+            { kind = "deafen-leader", at = "9s", lasts = "8s" },
+        ]
+        [required]
+        mute-leader = 1
+        deafen-leader = 1
+    "#;
+    let (_folder, run) = drill("17s", faults);
+    for kind in ["mute-leader", "deafen-leader"] {
+        assert!(gave_way(kind, history(&run)), "no leader gave way during {kind}");
+    }
+}
+
+#[test]
+fn the_suite_runs_the_scenario_that_it_is_given() {
+    // The suite runs built-in scenarios only, and even the shortest loads unoptimised nodes fully.
+    let _machine = exclusive();
+    run_safely(None, &["suite", "clean", "--seeds", "1", "--jobs", "1"]);
+}
+
+fn history(run: &Path) -> impl Iterator<Item = Record> {
+    HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 
 /// By the order of the records alone.
@@ -62,44 +195,4 @@ fn a_leader_gave_way_only_if_another_led_in_a_later_term_before_the_heal() {
     assert!(gave_way(kind, [cut(FaultStage::Injected), leads(2, 3)].into_iter()));
     let stays = [cut(FaultStage::Injected), leads(1, 3), leads(2, 1), cut(FaultStage::Healed), leads(2, 4)];
     assert!(!gave_way(kind, stays.into_iter()));
-}
-
-#[test]
-fn a_scenario_of_each_kind_holds_whatever_the_machines_pace() {
-    let _machine = exclusive();
-    node_program();
-    let folder = tempfile::tempdir().unwrap();
-    let mut command = Command::new(TOOL);
-    command
-        .arg("suite")
-        .args(SCENARIOS)
-        .args(["--seeds", "1", "--jobs", "1"])
-        .current_dir(folder.path())
-        .stdout(Stdio::piped());
-    let mut suite = Killed::spawn(&mut command);
-    let end = Instant::now() + WITHIN;
-    let ended = loop {
-        match suite.try_wait().unwrap() {
-            Some(ended) => break Some(ended),
-            None if Instant::now() >= end => break None,
-            None => std::thread::sleep(LOOK_PAUSE),
-        }
-    };
-    let Some(ended) = ended else {
-        // Its watchdogs take back what it did.
-        drop(suite);
-        panic!("not within {WITHIN:?}: see {}", folder.keep().display());
-    };
-    let mut said = String::new();
-    suite.stdout.take().unwrap().read_to_string(&mut said).unwrap();
-    let cannot_run = said.lines().filter(|line| line.contains(" cannot run here: no ")).count();
-    let drills = std::fs::read_dir(folder.path().join("target/drills")).into_iter().flatten();
-    let runs: Vec<PathBuf> = drills.map(|run| run.unwrap().path()).collect();
-    let broken: Vec<String> = runs.iter().flat_map(|run| [verdict::broken(run), never_gave_way(run)].concat()).collect();
-    if !broken.is_empty() || runs.len() + cannot_run != SCENARIOS.len() {
-        panic!("{said}\n{ended}\n{broken:#?}: see {}", folder.keep().display());
-    }
-    if cannot_run > 0 {
-        skip(&format!("what a scenario needs: {said}"));
-    }
 }

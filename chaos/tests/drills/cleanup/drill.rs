@@ -19,6 +19,12 @@ hypothesis = "the tool is killed in the middle of it"
 [cluster]
 nodes = 3
 
+# With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
+[cluster.config.raft]
+heartbeat = "50ms"
+election_timeout_min = "400ms"
+election_timeout_max = "800ms"
+
 [phases]
 warm_up = "1s"
 faults = "20s"
@@ -26,7 +32,7 @@ settle = "1s"
 
 [traffic]
 like = "ordinary"
-orders = "50/s"
+orders = "20/s"
 "#;
 
 /// No node, and deaf: that its standard input closes is nothing to it.

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use stampede_chaos::undo::{Confirmed, Identity, Journal, Undo, heal, left, scan};
 
 use crate::support::requires::has_disks;
-use crate::support::{HealedAtTheEnd, Killed, TOOL, shared, until};
+use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
 
 /// It is armed.
 fn watchdog(run: &Path) -> Killed {
@@ -65,7 +65,7 @@ fn what_the_tool_left_running_is_killed_when_its_pipe_closes() {
 
 #[test]
 fn a_frozen_disk_is_thawed_in_time_though_nobody_says_so() {
-    let _machine = shared();
+    let _machine = exclusive();
     if !has_disks() {
         return;
     }
