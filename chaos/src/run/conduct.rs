@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::settle::{ask_unknowns, buy_fresh, converge, outlast_what_was_given_up};
+use super::sizing::size_load;
 use super::{Aftermath, Ended, Options};
 use crate::auditor::Auditor;
 use crate::clerk::Clerk;
@@ -22,13 +23,13 @@ use crate::collect::{self, EventTail, LogFile, LogTail};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
-use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder, Sizing};
+use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder};
 use crate::limits;
 use crate::operator;
 use crate::progress::Progress;
 use crate::scenario::{Scenario, Share};
 use crate::serial_code::SerialCodes;
-use crate::traffic::{self, Gauges, Market, pace};
+use crate::traffic::{self, Gauges, Market};
 
 /// Of the source that this tool was built from; set by who builds it.
 const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
@@ -71,11 +72,8 @@ pub(super) async fn conduct(
     }
 
     let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
-    let (scenario, sizing) =
-        &size_load(options, &market, epoch_ms, progress).await.context("measuring the cluster's capacity")?;
-    facts.sizing = *sizing;
+    let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
     facts.provoked = provoked(scenario);
-    facts.plan["buyers"] = json!(scenario.buyers());
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = Aftermath::default();
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
@@ -117,27 +115,6 @@ pub(super) async fn conduct(
     ensure!(!market.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
     Ok(Ended::Complete(aftermath))
-}
-
-/// The scenario with its rate scaled to this cluster, and how it was scaled; unchanged if it fixes its rate.
-async fn size_load(
-    options: &Options,
-    market: &Arc<Market>,
-    epoch_ms: u64,
-    progress: &Progress,
-) -> anyhow::Result<(Scenario, Option<Sizing>)> {
-    let scenario = &options.scenario;
-    if scenario.traffic.times_served.is_none() && scenario.traffic.capacity_share.is_none() {
-        return Ok((scenario.clone(), None));
-    }
-    progress.enter("pace");
-    progress.say(&format!("measuring the cluster's capacity for {} s", limits::PACE_LASTS.as_secs()));
-    let capacity_per_s = pace::served(market, scenario, options.seed, epoch_ms).await?;
-    let sized = scenario.where_served(capacity_per_s);
-    let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
-    let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };
-    progress.say(&format!("load: {sizing}"));
-    Ok((sized, Some(sizing)))
 }
 
 fn provoked(scenario: &Scenario) -> Vec<String> {

@@ -9,6 +9,7 @@ mod conduct;
 mod guard;
 mod machine;
 mod settle;
+mod sizing;
 
 pub(crate) use guard::at_risk_idr;
 

@@ -1,0 +1,36 @@
+//! Load sizing: scales a scenario's rate to the capacity of the cluster, measured before the warm-up.
+
+use std::sync::Arc;
+
+use serde_json::json;
+
+use super::Options;
+use crate::history::{RunFacts, Sizing};
+use crate::limits;
+use crate::progress::Progress;
+use crate::scenario::Scenario;
+use crate::traffic::{Market, pace};
+
+/// Returns the scenario at the rate of this run, and records that rate in `facts`. A scenario that
+/// fixes its rate is returned unchanged, without a probe.
+pub(super) async fn size_load(
+    options: &Options,
+    market: &Arc<Market>,
+    facts: &mut RunFacts,
+    progress: &Progress,
+) -> anyhow::Result<Scenario> {
+    let scenario = &options.scenario;
+    if scenario.traffic.times_served.is_none() && scenario.traffic.capacity_share.is_none() {
+        return Ok(scenario.clone());
+    }
+    progress.enter("pace");
+    progress.say(&format!("measuring the cluster's capacity for {} s", limits::PACE_LASTS.as_secs()));
+    let capacity_per_s = pace::served(market, scenario, options.seed, facts.started_at_ms).await?;
+    let sized = scenario.where_served(capacity_per_s);
+    let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
+    let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };
+    progress.say(&format!("load: {sizing}"));
+    facts.sizing = Some(sizing);
+    facts.plan["buyers"] = json!(sized.buyers());
+    Ok(sized)
+}
