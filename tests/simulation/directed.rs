@@ -27,6 +27,8 @@ const CUT_OFF_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(limits::CUT
 const UNHEARD_WITHIN: Duration = CUT_OFF_WITHIN.saturating_add(ELECTION_TIMEOUT_MAX);
 /// Longer than a lease and an election.
 pub const A_WHILE: Duration = Duration::from_secs(1);
+/// Between calls in a loop. Without it a virtual second holds hundreds of calls, which cost real time.
+const CALL_PAUSE: Duration = Duration::from_millis(10);
 
 /// Plays `script` on a calm cluster that serves.
 pub fn play<T, F>(seed: u64, change: impl FnOnce(&mut Swarm), script: impl FnOnce(Cluster, Shop) -> F) -> T
@@ -84,6 +86,7 @@ fn a_lost_transfer_stalls_no_longer_than_a_dead_leader() {
                 let asked = elapsed();
                 assert!(is_served(&shop, leader, A_WHILE).await, "the old leader sends it to the new one");
                 longest = longest.max(elapsed() - asked);
+                sleep(CALL_PAUSE).await;
             }
             longest
         });
@@ -443,6 +446,7 @@ fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool
         while leader_and_term(&cluster).0 == leader {
             is_served(&shop, others(leader)[0], ELECTION_TIMEOUT_MAX).await;
             assert!(elapsed() < begun + STALL, "seed {seed}: it leads with a dead disk");
+            sleep(CALL_PAUSE).await;
         }
         while !is_served(&shop, leader_and_term(&cluster).0, ELECTION_TIMEOUT_MAX).await {}
         let after = elapsed() - begun;

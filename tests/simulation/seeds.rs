@@ -22,6 +22,11 @@ const REGRESSIONS: &[(u64, &str)] = &[
 
 const SEEDS: u64 = 200;
 
+/// `STAMPEDE_SIM_SEEDS`, for a quicker or a longer run. Too few do not reach all of [`COVERED`].
+fn seed_count() -> u64 {
+    std::env::var("STAMPEDE_SIM_SEEDS").map_or(SEEDS, |count| count.parse().expect("STAMPEDE_SIM_SEEDS is a number"))
+}
+
 fn reproduction(seed: u64) -> String {
     format!("STAMPEDE_SIM_SEED={seed} cargo test --test simulation one_seed -- --nocapture")
 }
@@ -130,12 +135,12 @@ const COVERED: [&str; 24] = [
     "voids refused for their time",
     "refunds settled otherwise",
 ];
-/// Ids acknowledged over all seeds, about half of what is usual: fewer, and the clients stood still.
-const ACKNOWLEDGED_MIN: usize = 40_000;
+/// Ids acknowledged per seed on average, about half of what is usual: fewer, and the clients stood still.
+const ACKNOWLEDGED_MIN: usize = 200;
 
 #[test]
-fn two_hundred_seeds_hold() {
-    let reports = run_all(0..SEEDS);
+fn random_schedules_hold() {
+    let reports = run_all(0..seed_count());
     println!("{}", tally(&reports));
     let failed: Vec<_> = reports.iter().filter(|report| !report.violations.is_empty()).collect();
     let seeds: Vec<_> = failed.iter().map(|report| (report.seed, report.violations[0].name)).collect();
@@ -145,7 +150,7 @@ fn two_hundred_seeds_hold() {
         assert!(count > 0, "there were no {what}");
     }
     let acknowledged: usize = reports.iter().map(|report| report.acknowledged).sum();
-    assert!(acknowledged >= ACKNOWLEDGED_MIN, "{acknowledged} ids were acknowledged");
+    assert!(acknowledged >= ACKNOWLEDGED_MIN * reports.len(), "{acknowledged} ids were acknowledged");
 }
 
 #[test]
