@@ -47,6 +47,7 @@ DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
 FAIL_ON ?= safety
 TEST ?=
+SEEDS ?= 200
 DEMO_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
@@ -57,7 +58,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
-.PHONY: help drill soak drills check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
+.PHONY: help drill soak drills simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: report-check build release image dist install-check setup libclang prometheus drill-tools
 
 help: ## Show this list
@@ -73,6 +74,9 @@ soak: build ## Half an hour of an ordinary day with a fault every thirty seconds
 drills: build drill-tools ## Run every scenario but the soak with three seeds: about ninety minutes on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
+simulation: setup ## Run the seeded simulation optimised, with more seeds than `make test` (SEEDS=200)
+	SIMULATION_SEEDS=$(SEEDS) $(CARGO_DRILL) test $(ALL) --profile dev --test simulation
+
 check: setup ## Type-check everything, tests too: the fastest feedback
 	CARGO_INCREMENTAL=1 $(CARGO) check $(ALL) --all-targets
 
@@ -80,6 +84,8 @@ unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contai
 	$(CARGO) test $(ALL) --lib $(TEST)
 
 test: setup prometheus drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+	@# The drill tests run the stampede program, which cargo builds only for a test of its own package.
+	$(CARGO) test $(ALL) --no-run --test tidy
 	$(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
@@ -116,10 +122,10 @@ kill-matrix: planted ## Find every planted bug three times, and write the table 
 
 simulated-bugs: setup ## Show that simulation finds every planted bug that it can meet
 	@for bug in $(SIMULATED_BUGS); do \
-	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --quiet $(ALL),planted-bugs --test simulation \
+	  STAMPEDE_PLANTED_BUG=$$bug $(CARGO) test --quiet --profile dev $(ALL),planted-bugs --test simulation \
 	    the_planted_bug_is_found_by_name || exit; \
 	done
-	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test $(ALL),planted-bugs --test simulation \
+	@{ STAMPEDE_PLANTED_BUG=16 $(CARGO) test --profile dev $(ALL),planted-bugs --test simulation \
 	  a_leader_whose_disk_stalls_steps_down || true; } | grep 'steps_down \.\.\. FAILED' && echo "as it must with planted bug 16"
 
 .PHONY: planted
@@ -155,9 +161,9 @@ dist: release ## Pack both programs with completions, man pages, licences and ch
 
 INSTALLED := $(CARGO_TARGET_DIR)/installed
 install-check: setup release ## Run the demo and a drill with the archive of `make dist`, then with `cargo install` of the last commit
-	STAMPEDE_PROGRAMS=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
+	PROGRAMS_TO_PACK=$(RELEASE) $(CARGO) test $(ALL) --test drills installed::
 	cd / && $(CARGO_RELEASE) install --locked --force --git file://$(CURDIR) --root $(INSTALLED) --target-dir $(INSTALLED)/build stampede stampede-chaos
-	STAMPEDE_PROGRAMS=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
+	PROGRAMS_TO_PACK=$(INSTALLED)/bin $(CARGO) test $(ALL) --test drills installed::
 
 setup: libclang $(ROCKSDB_CHOICE)
 
@@ -178,6 +184,8 @@ $(CARGO_DENY):
 	cargo install cargo-deny --version $(CARGO_DENY_VERSION) --locked --root $(CACHE)/tools
 
 $(PYTHON_TOOLS)/bin/mypy:
+	@.ci/need python3 python3 python3 python
+	@python3 -c 'import ensurepip' 2>/dev/null || .ci/need - python3-venv python3
 	python3 -m venv $(PYTHON_TOOLS)
 	$(PYTHON_TOOLS)/bin/pip install --quiet ruff==0.14.0 mypy==1.18.2
 

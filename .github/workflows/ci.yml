@@ -26,12 +26,14 @@ jobs:
         # Every change runs .ci/run. The slow suites run nightly, or when started by hand.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make install-check"]') }}
+          && '[".ci/run"]' || '["make drills", "make simulation", "make install-check"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # `cargo install --git` needs a complete clone
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       # With micromamba on the PATH, the Makefile downloads RocksDB instead of compiling it.
       - uses: mamba-org/setup-micromamba@v2

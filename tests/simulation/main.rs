@@ -2,8 +2,8 @@
 //! simulated disks that lose what was not synced. See `run.rs` for what a run is, `swarm.rs` for its faults, `checks.rs` and
 //! `oracle.rs` for what must hold.
 //!
-//! One seed again: `STAMPEDE_SIM_SEED=n cargo test --test simulation one_seed -- --nocapture`; with `STAMPEDE_SIM_TRACE=file`
-//! its whole trace.
+//! One seed again: `STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed -- --nocapture"`; with
+//! `STAMPEDE_SIM_TRACE=file` its whole trace.
 
 // A failed unwrap is a failed test.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]

@@ -20,15 +20,16 @@ const REGRESSIONS: &[(u64, &str)] = &[
     (10, "a purge overtook the reads of replication, and stopped the leader"),
 ];
 
-const SEEDS: u64 = 200;
+/// Enough to reach all of [`COVERED`]. `make simulation` runs more, optimised.
+const SEEDS: u64 = 40;
 
-/// `STAMPEDE_SIM_SEEDS`, for a quicker or a longer run. Too few do not reach all of [`COVERED`].
+/// The variable has no `STAMPEDE_` prefix, because the nodes of other tests refuse unknown ones.
 fn seed_count() -> u64 {
-    std::env::var("STAMPEDE_SIM_SEEDS").map_or(SEEDS, |count| count.parse().expect("STAMPEDE_SIM_SEEDS is a number"))
+    std::env::var("SIMULATION_SEEDS").map_or(SEEDS, |count| count.parse().expect("SIMULATION_SEEDS is a number"))
 }
 
 fn reproduction(seed: u64) -> String {
-    format!("STAMPEDE_SIM_SEED={seed} cargo test --test simulation one_seed -- --nocapture")
+    format!("STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --nocapture\"")
 }
 
 /// Lines of a failed run's trace that are printed.

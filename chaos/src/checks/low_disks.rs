@@ -62,8 +62,14 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
         } else if right_ns.range(within.start..=within.end).next().is_none() {
             let why = format!("fault {fault}: no {what} for {bound_ms} ms");
             // Later calls are still checked: an order that is taken must not hide behind a slow answer.
-            if !std::mem::replace(&mut was_slow, true) {
-                finding.missed_unless(tool_was_late(evidence, within), &[call.op.into()], why);
+            if std::mem::replace(&mut was_slow, true) {
+                continue;
+            }
+            // A right answer that is late misses an objective. No right answer at all is a wrong result.
+            match (right_ns.is_empty(), tool_was_late(evidence, within)) {
+                (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
+                (true, Some(excuse)) => finding.unsure(format!("{why}; but {excuse}")),
+                (true, None) => finding.violated(&[call.op.into()], None, || why),
             }
         }
     }
@@ -126,6 +132,20 @@ mod tests {
         assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
         assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
         assert_eq!(["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))), [(2, 1, 0); 2]);
+    }
+
+    #[test]
+    fn late_refusal_misses_an_objective_and_wrong_refusal_violates_safety() {
+        let safety_violations = |orders: &[Moment]| {
+            let evidence = low(&[orders, &[payment([1_000, 1_010])]].concat());
+            let mut finding = Finding::new("V14", "");
+            are_answered(&evidence, &windows(&evidence), &mut finding);
+            (finding.objectives.violations, finding.safety_violations())
+        };
+        let late = order([1_000, 3_001], "DISK_LOW");
+        assert_eq!(safety_violations(&[late]), (1, 0));
+        assert_eq!(safety_violations(&[order([1_000, 1_001], "OVERLOADED")]), (0, 1));
+        assert_eq!(safety_violations(&[late, Moment { known: Known::Executed, ..refused() }]), (1, 1));
     }
 
     #[test]

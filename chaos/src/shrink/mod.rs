@@ -20,6 +20,7 @@ use anyhow::{Context, bail, ensure};
 use crate::cluster::{Binaries, node_version};
 use crate::doctor;
 use crate::faults::plan::Plan;
+use crate::history::Sizing;
 use crate::interrupt::Interrupt;
 use crate::run;
 use crate::runs::PastRun;
@@ -72,6 +73,7 @@ impl Failed {
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
         let text = std::fs::read_to_string(run.folder.scenario()).context("reading the run's scenario.toml")?;
         let scenario = Scenario::parse(&text).context("the run's scenario.toml")?;
+        let scenario = at_the_runs_rate(scenario, run.facts.sizing);
         let plan = serde_json::from_value(run.facts.plan.clone()).context("the plan in run.json")?;
         Ok(Self {
             run: name,
@@ -88,6 +90,15 @@ impl Failed {
         let then = self.build.as_deref().filter(|then| *then != now)?;
         Some(format!("the nodes' build is not the run's: it was `{then}`, and is `{now}`"))
     }
+}
+
+/// Fixes the rate that a sized run had, so that every trial has the same load and halving it has an effect.
+fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario {
+    if let (Some(_), Some(sizing)) = (scenario.traffic.capacity_share, sizing) {
+        scenario = scenario.where_served(sizing.capacity_per_s);
+        scenario.traffic.capacity_share = None;
+    }
+    scenario
 }
 
 /// Prints each candidate, and the smallest scenario, which is in a file then. `Held`: there is one. `Inconclusive`: the failure did
@@ -227,6 +238,14 @@ mod tests {
             violated: vec!["V1".into(), "V11".into()],
             build: Some("version 1".into()),
         }
+    }
+
+    #[test]
+    fn sized_run_is_shrunk_at_the_rate_that_it_had() {
+        let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
+        let sizing = Sizing { capacity_per_s: 1_000, orders_per_s: 300, orders_per_s_max: 2_400 };
+        let traffic = at_the_runs_rate(scenario, Some(sizing)).traffic;
+        assert_eq!((traffic.orders.per_second(), traffic.capacity_share), (300, None));
     }
 
     fn planted() -> Binaries {

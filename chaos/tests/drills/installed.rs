@@ -1,7 +1,7 @@
 //! The archive of `make dist`: it is complete, and its programs work from an empty folder.
 //!
 //! The archive is made of the programs of this test build, or of those in the folder that
-//! `STAMPEDE_PROGRAMS` names, which is how `make install-check` tests release builds.
+//! `PROGRAMS_TO_PACK` names, which is how `make install-check` tests release builds.
 
 use std::fs;
 use std::net::TcpListener;
@@ -24,7 +24,7 @@ fn succeeds(command: &mut Command) -> String {
 
 /// The folder with the two programs to pack.
 fn programs(scratch: &Path) -> PathBuf {
-    if let Some(folder) = std::env::var_os("STAMPEDE_PROGRAMS") {
+    if let Some(folder) = std::env::var_os("PROGRAMS_TO_PACK") {
         return folder.into();
     }
     // Compressing the debug information would take most of this test's time.
