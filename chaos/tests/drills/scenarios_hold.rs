@@ -139,18 +139,19 @@ fn a_node_killed_for_its_memory_loses_nothing() {
 #[test]
 fn a_leader_that_is_cut_off_one_way_is_replaced_before_the_heal() {
     let _machine = shared();
-    // Each cut lasts for many election timeouts: only a leader that never gives way outlasts it.
+    // A deaf leader still sends heartbeats. It pauses them for 1.6 s in every 3.2 s, just long enough
+    // for one election, so a split vote or a late timer costs a whole cycle. The cut lasts for seven.
     let faults = r#"
         [faults]
         at = [
             { kind = "mute-leader", at = "100ms", lasts = "8s" },
-            { kind = "deafen-leader", at = "9s", lasts = "8s" },
+            { kind = "deafen-leader", at = "9s", lasts = "24s" },
         ]
         [required]
         mute-leader = 1
         deafen-leader = 1
     "#;
-    let (_folder, run) = drill("17s", faults);
+    let (_folder, run) = drill("33s", faults);
     for kind in ["mute-leader", "deafen-leader"] {
         assert!(gave_way(kind, history(&run)), "no leader gave way during {kind}");
     }
