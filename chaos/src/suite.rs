@@ -70,7 +70,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     run_failing_on(FailOn::Any, options, interrupt)
 }
 
-/// [`run`], in which a run holds if the verdicts that `fail_on` selects do.
+/// [`run()`], in which a run holds if the verdicts that `fail_on` selects do.
 ///
 /// # Errors
 /// A scenario is not built in.
