@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::settle::{ask_unknowns, buy_fresh, converge, outlast_what_was_given_up};
-use super::sizing::size_load;
+use super::sizing::{provoked, size_load};
 use super::{Aftermath, Ended, Options};
 use crate::auditor::Auditor;
 use crate::clerk::Clerk;
@@ -73,7 +73,6 @@ pub(super) async fn conduct(
 
     let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
-    facts.provoked = provoked(scenario);
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = Aftermath::default();
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
@@ -115,10 +114,6 @@ pub(super) async fn conduct(
     ensure!(!market.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
     Ok(Ended::Complete(aftermath))
-}
-
-fn provoked(scenario: &Scenario) -> Vec<String> {
-    scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()
 }
 
 fn told(unexpected: &UnexpectedExit) -> String {

@@ -32,5 +32,11 @@ pub(super) async fn size_load(
     progress.say(&format!("load: {sizing}"));
     facts.sizing = Some(sizing);
     facts.plan["buyers"] = json!(sized.buyers());
+    facts.provoked = provoked(&sized);
     Ok(sized)
+}
+
+/// The names of the failures of 2024 that a run must exercise, which depends on its number of buyers.
+pub(super) fn provoked(scenario: &Scenario) -> Vec<String> {
+    scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()
 }
