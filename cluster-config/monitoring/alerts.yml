@@ -1,17 +1,20 @@
-# Alerts. `severity`: critical wakes somebody, warning is a ticket, none is the watchdog. Each has a runbook and a test under
-# tests/ that shows when it fires and when it does not. They need the recording rules of rules.yml.
+# Alerting rules. They depend on the recording rules in rules.yml.
+#
+# Severity: `critical` pages, `warning` opens a ticket, `none` is the watchdog. Every alert has a
+# runbook, and tests under tests/ that show when it fires and when it does not.
 groups:
 
   - name: stampede-alerts-watchdog
     rules:
       - alert: StampedeWatchdog
-        # Without targets no other alert can fire, so this one must stop. A target that is down still counts.
+        # No other alert can fire without targets, so the watchdog must stop then. A target that is
+        # down still counts.
         expr: cluster:stampede_targets:count > 0
         labels:
           severity: none
         annotations:
-          summary: 'Prometheus watches {{ $labels.cluster }}'
-          description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
+          summary: 'Watchdog for cluster {{ $labels.cluster }}'
+          description: 'This alert always fires, to prove that the alerting pipeline works. Its receiver should page when it stops.'
           runbook_url: runbooks/StampedeWatchdog.md
 
   - name: stampede-alerts-availability
@@ -22,8 +25,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} does not answer'
-          description: 'Prometheus has not reached {{ $labels.instance }} for 5 minutes (up is {{ $value }}).'
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} is down'
+          description: 'Prometheus has failed to scrape {{ $labels.instance }} for 5 minutes (up is {{ $value }}).'
           runbook_url: runbooks/StampedeMembersDown.md
       - alert: StampedeInsufficientMembers
         expr: |
@@ -33,8 +36,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} has lost its majority'
-          description: '{{ $value }} nodes answer, fewer than a majority of the voters: no order can be placed and no payment recorded.'
+          summary: 'Cluster {{ $labels.cluster }} has lost quorum'
+          description: 'Fewer than a majority of the voters are up (nodes up: {{ $value }}). The cluster cannot place orders or record payments.'
           runbook_url: runbooks/StampedeInsufficientMembers.md
       - alert: StampedeMemberNotScraped
         expr: cluster:stampede_targets:count < cluster:stampede_raft_voters:max + cluster:stampede_raft_learners:max
@@ -42,8 +45,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Prometheus does not know all nodes of {{ $labels.cluster }}'
-          description: 'Prometheus scrapes {{ $value }} nodes, the cluster has more members: nobody would see one of them fail.'
+          summary: 'Cluster {{ $labels.cluster }} has members that Prometheus does not scrape'
+          description: 'Prometheus scrapes {{ $value }} nodes, but the cluster has more members. A failure of one of those would go unnoticed.'
           runbook_url: runbooks/StampedeMemberNotScraped.md
       - alert: StampedeNoLeader
         expr: cluster:stampede_raft_has_leader:max == 0 and cluster:stampede_raft_voters:max > 0
@@ -51,8 +54,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} has no leader'
-          description: 'No node that answers hears a leader (value {{ $value }}): no order can be placed and no payment recorded.'
+          summary: 'Cluster {{ $labels.cluster }} has no leader'
+          description: 'No reachable node is in contact with a leader (value {{ $value }}). The cluster cannot place orders or record payments.'
           runbook_url: runbooks/StampedeNoLeader.md
       - alert: StampedeNodeWithoutLeader
         expr: |
@@ -62,8 +65,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} hears no leader'
-          description: 'The others have a leader, {{ $labels.instance }} does not hear it (value {{ $value }}): it cannot serve.'
+          summary: 'Node {{ $labels.instance }} of {{ $labels.cluster }} has lost contact with the leader'
+          description: 'Other nodes have a leader, but {{ $labels.instance }} is not in contact with it (value {{ $value }}) and cannot serve requests.'
           runbook_url: runbooks/StampedeNodeWithoutLeader.md
       - alert: StampedeZeroFaultTolerance
         expr: cluster:stampede_raft_failure_tolerance:min == 0 and cluster:stampede_raft_voters:max > 2
@@ -71,53 +74,53 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} stops with the next loss'
-          description: 'The cluster serves, but {{ $value }} more voters may fail.'
+          summary: 'Cluster {{ $labels.cluster }} has no fault tolerance left'
+          description: 'The cluster is serving, but it can tolerate {{ $value }} more voter failures. The next one loses quorum.'
           runbook_url: runbooks/StampedeZeroFaultTolerance.md
       - alert: StampedeTwoLeadersInOneTerm
         expr: count_values by (cluster, job) ("term", stampede_raft_term and stampede_raft_is_leader == 1) > 1
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} has two leaders in term {{ $labels.term }}'
-          description: '{{ $value }} nodes lead in term {{ $labels.term }}, which Raft rules out: a serial may be issued twice.'
+          summary: 'Cluster {{ $labels.cluster }} has two leaders in term {{ $labels.term }}'
+          description: '{{ $value }} nodes claim leadership in term {{ $labels.term }}, which violates Raft election safety. A serial may be issued twice.'
           runbook_url: runbooks/StampedeTwoLeadersInOneTerm.md
       - alert: StampedeFrequentLeaderChanges
-        # A rolling restart is at worst one hand-over a voter. One more for the first leader that a node sees after its start, and
-        # one because `increase` extrapolates.
+        # A rolling restart causes at most one leadership transfer per voter. Allow one more for the
+        # first leader that a node sees after it starts, and one because `increase` extrapolates.
         expr: cluster:stampede_raft_leader_changes:increase15m > cluster:stampede_raft_voters:max + 2
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} changes its leader often'
-          description: '{{ $value | humanize }} leader changes in 15 minutes: each is a pause for all writes.'
+          summary: 'Cluster {{ $labels.cluster }} has frequent leader changes'
+          description: 'The leader changed {{ $value | humanize }} times in 15 minutes. Each change pauses all writes.'
           runbook_url: runbooks/StampedeFrequentLeaderChanges.md
       - alert: StampedeRaftStopped
         expr: stampede_raft_running == 0
         labels:
           severity: critical
         annotations:
-          summary: 'Consensus has stopped on {{ $labels.instance }}'
-          description: 'Node {{ $labels.instance }} met a fatal error (value {{ $value }}) and ends: the disk, damage, or a bug.'
+          summary: 'Raft has stopped on node {{ $labels.instance }}'
+          description: 'Node {{ $labels.instance }} hit a fatal error (value {{ $value }}) and is exiting. The cause is a disk failure, corruption or a bug.'
           runbook_url: runbooks/StampedeRaftStopped.md
       - alert: StampedeNodeNotReady
-        # A drain excuses a node for an hour: then it was forgotten.
+        # A drained node is exempt for an hour. After that, the drain is assumed to be forgotten.
         expr: stampede_healthcheck{name!="leader"} == 0 unless on (cluster, job, instance) (stampede_draining > min_over_time(stampede_draining[1h]))
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.instance }} fails the check {{ $labels.name }}'
-          description: '/readyz of {{ $labels.instance }} has failed by {{ $labels.name }} for 10 minutes (value {{ $value }}): no calls should be sent there.'
+          summary: 'Node {{ $labels.instance }} is failing readiness check {{ $labels.name }}'
+          description: '/readyz on {{ $labels.instance }} has failed check {{ $labels.name }} for 10 minutes (value {{ $value }}). The node should receive no traffic.'
           runbook_url: runbooks/StampedeNodeNotReady.md
       - alert: StampedeNodeRestarting
         expr: changes(process_start_time_seconds{job="stampede"}[30m]) > 3
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.instance }} starts again and again'
-          description: '{{ $value }} starts in 30 minutes.'
+          summary: 'Node {{ $labels.instance }} is crash looping'
+          description: 'The node started {{ $value }} times in 30 minutes.'
           runbook_url: runbooks/StampedeNodeRestarting.md
 
   - name: stampede-alerts-replication
@@ -130,8 +133,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.peer }} of {{ $labels.cluster }} lags behind'
-          description: '{{ $value }} entries of the log are not known to be on the disk of node {{ $labels.peer }}, which answers.'
+          summary: 'Follower {{ $labels.peer }} of {{ $labels.cluster }} is lagging'
+          description: 'Node {{ $labels.peer }} is up, but has not acknowledged {{ $value }} log entries as durable.'
           runbook_url: runbooks/StampedeFollowerLagging.md
       - alert: StampedeLearnerStuck
         expr: cluster:stampede_raft_learners:max > 0
@@ -139,8 +142,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A learner of {{ $labels.cluster }} does not become a voter'
-          description: '{{ $value }} members have been without a vote for an hour: joining has stopped half-way.'
+          summary: 'Cluster {{ $labels.cluster }} has a learner that has not been promoted'
+          description: 'The cluster has had learners for an hour (now {{ $value }}). A join has not been completed.'
           runbook_url: runbooks/StampedeLearnerStuck.md
       - alert: StampedeJointMembershipStuck
         expr: max by (cluster, job) (stampede_raft_membership_joint) == 1
@@ -148,24 +151,24 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'A change of the members of {{ $labels.cluster }} is half done'
-          description: 'For 10 minutes both the old and the new voters have had to agree to everything (value {{ $value }}): a loss in either stops the cluster.'
+          summary: 'Cluster {{ $labels.cluster }} is stuck in joint consensus'
+          description: 'A membership change has been incomplete for 10 minutes (value {{ $value }}). Losing a majority of either the old or the new voters stops the cluster.'
           runbook_url: runbooks/StampedeJointMembershipStuck.md
       - alert: StampedeLedgerDiffers
         expr: max by (cluster, job, node) (stampede_ledger_differs) == 1
         labels:
           severity: critical
         annotations:
-          summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} holds another ledger than most'
-          description: 'By their digests most voters hold the same ledger and node {{ $labels.node }} does not (value {{ $value }}): it serves nobody until it is replaced.'
+          summary: 'Ledger of node {{ $labels.node }} of {{ $labels.cluster }} has diverged'
+          description: 'The ledger digest of node {{ $labels.node }} differs from that of a majority of the voters (value {{ $value }}). The node rejects all requests until it is replaced.'
           runbook_url: runbooks/StampedeLedgerDiffers.md
       - alert: StampedeLedgersDisagree
         expr: max by (cluster, job) (stampede_ledgers_disagree) == 1
         labels:
           severity: critical
         annotations:
-          summary: 'The ledgers of {{ $labels.cluster }} differ, and nobody knows which is right'
-          description: 'Nodes hold different ledgers as of one log index, and no majority holds the same (value {{ $value }}): all go on serving.'
+          summary: 'Ledgers of {{ $labels.cluster }} have diverged with no majority'
+          description: 'Nodes have different ledgers at the same log index, and no majority agrees on one (value {{ $value }}). All nodes keep serving.'
           runbook_url: runbooks/StampedeLedgersDisagree.md
       - alert: StampedeSlowFsync
         expr: instance:stampede_raft_log_sync_duration_seconds:p99_5m > 0.05
@@ -173,8 +176,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of {{ $labels.instance }} syncs slowly'
-          description: '99 % of the log writes with their sync took up to {{ $value | humanizeDuration }}.'
+          summary: 'High fsync latency on node {{ $labels.instance }}'
+          description: 'The p99 latency of a log write and its fsync is {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeSlowFsync.md
       - alert: StampedeVerySlowFsync
         expr: instance:stampede_raft_log_sync_duration_seconds:p99_5m > 0.25
@@ -182,8 +185,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The disk of {{ $labels.instance }} hardly syncs'
-          description: '99 % of the log writes with their sync took up to {{ $value | humanizeDuration }}: as long as a write may take in all.'
+          summary: 'Very high fsync latency on node {{ $labels.instance }}'
+          description: 'The p99 latency of a log write and its fsync is {{ $value | humanizeDuration }}, above the 250 ms SLO threshold for a whole write.'
           runbook_url: runbooks/StampedeVerySlowFsync.md
       - alert: StampedeSlowApply
         expr: instance:stampede_raft_apply_duration_seconds:p99_5m > 0.1
@@ -191,16 +194,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.instance }} applies slowly'
-          description: '99 % of the writes to the ledger took up to {{ $value | humanizeDuration }}.'
+          summary: 'High apply latency on node {{ $labels.instance }}'
+          description: 'The p99 latency of applying entries to the ledger is {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeSlowApply.md
       - alert: StampedeDiskStalled
         expr: increase(stampede_raft_disk_stall_step_downs_total[15m]) > 0
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of leader {{ $labels.instance }} stalled'
-          description: '{{ $labels.instance }} gave up leadership {{ $value | humanize }} times in 15 minutes because a sync did not end.'
+          summary: 'Disk stall on leader {{ $labels.instance }}'
+          description: 'Node {{ $labels.instance }} stepped down {{ $value | humanize }} times in 15 minutes because an fsync stalled.'
           runbook_url: runbooks/StampedeDiskStalled.md
       - alert: StampedeOutcomesUnknown
         expr: |
@@ -211,8 +214,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Callers of {{ $labels.cluster }} do not learn what happened'
-          description: '{{ $value | humanizePercentage }} of the writes ended with an unknown outcome in the last 5 minutes.'
+          summary: 'Cluster {{ $labels.cluster }} has a high rate of unknown write outcomes'
+          description: '{{ $value | humanizePercentage }} of writes ended with an unknown outcome in the last 5 minutes.'
           runbook_url: runbooks/StampedeOutcomesUnknown.md
       - alert: StampedeClockSkew
         expr: max by (cluster, job, node) (abs(stampede_clock_offset_seconds)) > 0.25
@@ -220,8 +223,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The clock of node {{ $labels.node }} of {{ $labels.cluster }} is wrong'
-          description: 'The clock of node {{ $labels.node }} differs by {{ $value | humanizeDuration }} from the time that the cluster goes by.'
+          summary: 'Clock skew on node {{ $labels.node }} of {{ $labels.cluster }}'
+          description: 'The clock of node {{ $labels.node }} differs from cluster time by {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeClockSkew.md
       - alert: StampedeVersionSkew
         expr: count without (version, revision) (count by (cluster, job, version, revision) (stampede_build_info)) > 1
@@ -229,8 +232,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} runs different versions'
-          description: '{{ $value }} versions have run side by side for an hour: an upgrade has stopped half-way.'
+          summary: 'Cluster {{ $labels.cluster }} is running mixed versions'
+          description: '{{ $value }} versions have been running for an hour. An upgrade has not been completed.'
           runbook_url: runbooks/StampedeVersionSkew.md
 
   - name: stampede-alerts-storage
@@ -241,8 +244,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The disk of {{ $labels.instance }} is nearly full'
-          description: '{{ $value | humanizePercentage }} of the disk of the data directory is free.'
+          summary: 'Disk of node {{ $labels.instance }} is almost full'
+          description: 'The file system of the data directory has {{ $value | humanizePercentage }} free space.'
           runbook_url: runbooks/StampedeDiskLow.md
       - alert: StampedeDiskBelowFloor
         expr: stampede_storage_disk_below_floor == 1
@@ -250,8 +253,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'The disk of {{ $labels.instance }} has less room than its floor'
-          description: '{{ $labels.instance }} has less free than node.disk_floor (value {{ $value }}): with most of the disks so, new orders are refused.'
+          summary: 'Free disk space on node {{ $labels.instance }} is below the floor'
+          description: 'Node {{ $labels.instance }} has less free space than node.disk_floor (value {{ $value }}). New orders are rejected unless a majority of the voters is above the floor.'
           runbook_url: runbooks/StampedeDiskBelowFloor.md
       - alert: StampedeNewOrdersRefused
         expr: max by (cluster, job) (stampede_admission_new_orders_refused) == 1
@@ -259,8 +262,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} takes no new orders: too few disks have room'
-          description: 'Fewer than a majority of the nodes answer and have more room than node.disk_floor (value {{ $value }}).'
+          summary: 'Cluster {{ $labels.cluster }} is rejecting new orders: low disk space'
+          description: 'Fewer than a majority of the nodes are reachable and have more free space than node.disk_floor (value {{ $value }}).'
           runbook_url: runbooks/StampedeNewOrdersRefused.md
       - alert: StampedeDiskWillFill
         expr: |
@@ -270,8 +273,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The disk of {{ $labels.instance }} will be full within a day'
-          description: 'At the speed of the last 6 hours {{ $value | humanize1024 }}B are missing in 24 hours.'
+          summary: 'Disk of node {{ $labels.instance }} is predicted to fill within a day'
+          description: 'At the rate of the last 6 hours, free space will be {{ $value | humanize1024 }}B in 24 hours.'
           runbook_url: runbooks/StampedeDiskWillFill.md
       - alert: StampedeWritesStopped
         expr: stampede_storage_write_stopped == 1
@@ -279,8 +282,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'RocksDB takes no writes on {{ $labels.instance }}'
-          description: 'The {{ $labels.store }} of {{ $labels.instance }} waits for flushes or compactions (value {{ $value }}).'
+          summary: 'RocksDB has stopped writes on node {{ $labels.instance }}'
+          description: 'Writes to the {{ $labels.store }} store of {{ $labels.instance }} are blocked on flushes or compactions (value {{ $value }}).'
           runbook_url: runbooks/StampedeWritesStopped.md
       - alert: StampedeWritesSlowedDown
         expr: stampede_storage_delayed_write_rate_bytes > 0
@@ -288,16 +291,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'RocksDB slows writes down on {{ $labels.instance }}'
-          description: 'The {{ $labels.store }} of {{ $labels.instance }} is held to {{ $value | humanize1024 }}B a second: compaction does not keep up.'
+          summary: 'RocksDB is throttling writes on node {{ $labels.instance }}'
+          description: 'Writes to the {{ $labels.store }} store of {{ $labels.instance }} are limited to {{ $value | humanize1024 }}B per second because compaction is falling behind.'
           runbook_url: runbooks/StampedeWritesSlowedDown.md
       - alert: StampedeStorageErrors
         expr: increase(stampede_storage_background_errors_total[15m]) > 0
         labels:
           severity: critical
         annotations:
-          summary: 'Flushes or compactions fail on {{ $labels.instance }}'
-          description: '{{ $value | humanize }} of the {{ $labels.store }} failed in 15 minutes: the disk is full or broken.'
+          summary: 'RocksDB background errors on node {{ $labels.instance }}'
+          description: '{{ $value | humanize }} flushes or compactions of the {{ $labels.store }} store failed in 15 minutes. The disk is full or faulty.'
           runbook_url: runbooks/StampedeStorageErrors.md
       - alert: StampedeStorageSilent
         expr: time() - (stampede_storage_asked_timestamp_seconds > 0) > 120
@@ -305,8 +308,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The storage of {{ $labels.instance }} does not say how it does'
-          description: 'The last answer is {{ $value | humanizeDuration }} old: the disk does not answer.'
+          summary: 'Storage statistics of node {{ $labels.instance }} are stale'
+          description: 'The statistics were last read {{ $value | humanizeDuration }} ago. The disk is not responding.'
           runbook_url: runbooks/StampedeStorageSilent.md
       - alert: StampedeDescriptorsLow
         expr: process_open_fds{job="stampede"} / process_max_fds{job="stampede"} > 0.8
@@ -314,8 +317,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} is running out of file descriptors'
-          description: '{{ $value | humanizePercentage }} of the descriptors that it may have are open.'
+          summary: 'Node {{ $labels.instance }} is running out of file descriptors'
+          description: 'The node is using {{ $value | humanizePercentage }} of its file descriptor limit.'
           runbook_url: runbooks/StampedeDescriptorsLow.md
 
   - name: stampede-alerts-load
@@ -332,8 +335,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} turns work away'
-          description: '{{ $value | humanizePercentage }} of the calls to write were turned away early in the last 5 minutes.'
+          summary: 'Cluster {{ $labels.cluster }} is shedding load'
+          description: '{{ $value | humanizePercentage }} of write requests were shed in the last 5 minutes.'
           runbook_url: runbooks/StampedeSheddingLoad.md
       - alert: StampedeSheddingPayments
         expr: |
@@ -347,8 +350,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} turns payments away'
-          description: '{{ $value | humanize }} confirmations of paid money were turned away or waited in vain in 5 minutes, or connections were given up that may have brought them.'
+          summary: 'Cluster {{ $labels.cluster }} is shedding payments'
+          description: 'In 5 minutes, {{ $value | humanize }} payment confirmations were shed or timed out in the queue, or webhook connections that may have carried one were evicted.'
           runbook_url: runbooks/StampedeSheddingPayments.md
       - alert: StampedeClientPortFull
         expr: increase(stampede_client_connections_turned_away_total[5m]) > 0
@@ -356,12 +359,13 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} closes new connections of its clients'
-          description: '{{ $value | humanize }} connections to the client port were closed in 5 minutes because all places are taken: payments come over them, too.'
+          summary: 'Node {{ $labels.instance }} has reached its client connection limit'
+          description: 'The client port rejected {{ $value | humanize }} connections in 5 minutes because it is at its limit. Payments also arrive on this port.'
           runbook_url: runbooks/StampedeClientPortFull.md
 
-  # Each looks at a long and a short window: the long one says that it matters, the short one that it still goes on. Fewer than
-  # 0.05 calls a second say nothing of a service level. (Google's SRE workbook, chapter 5.)
+  # Multiwindow burn-rate alerts (Google SRE Workbook, chapter 5). The long window shows that the
+  # burn is significant, the short window that it is still going on. Below 0.05 requests per second
+  # there is too little traffic to measure an SLI.
   - name: stampede-alerts-service-levels
     rules:
       - alert: StampedeAvailabilityBurnFast
@@ -381,8 +385,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of failed calls fast'
-          description: '{{ $value | humanizePercentage }} of the calls failed: at this pace the budget of 30 days is gone in two to five days.'
+          summary: 'Availability SLO of {{ $labels.cluster }}: fast error-budget burn'
+          description: '{{ $value | humanizePercentage }} of requests failed. At this burn rate the 30-day error budget lasts at most two to five days.'
           runbook_url: runbooks/StampedeAvailabilityBurnFast.md
       - alert: StampedeAvailabilityBurnSlow
         expr: |
@@ -401,8 +405,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of failed calls'
-          description: '{{ $value | humanizePercentage }} of the calls failed: at this pace the budget of 30 days does not last.'
+          summary: 'Availability SLO of {{ $labels.cluster }}: slow error-budget burn'
+          description: '{{ $value | humanizePercentage }} of requests failed. At this burn rate the error budget runs out within 30 days.'
           runbook_url: runbooks/StampedeAvailabilityBurnSlow.md
       - alert: StampedeWriteLatencyBurnFast
         expr: |
@@ -421,8 +425,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of slow writes fast'
-          description: '{{ $value | humanizePercentage }} of the writes took longer than 250 ms: at this pace the budget of 30 days is gone in two to five days.'
+          summary: 'Write-latency SLO of {{ $labels.cluster }}: fast error-budget burn'
+          description: '{{ $value | humanizePercentage }} of writes took longer than 250 ms. At this burn rate the 30-day error budget lasts at most two to five days.'
           runbook_url: runbooks/StampedeWriteLatencyBurnFast.md
       - alert: StampedeWriteLatencyBurnSlow
         expr: |
@@ -441,8 +445,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of slow writes'
-          description: '{{ $value | humanizePercentage }} of the writes took longer than 250 ms: at this pace the budget of 30 days does not last.'
+          summary: 'Write-latency SLO of {{ $labels.cluster }}: slow error-budget burn'
+          description: '{{ $value | humanizePercentage }} of writes took longer than 250 ms. At this burn rate the error budget runs out within 30 days.'
           runbook_url: runbooks/StampedeWriteLatencyBurnSlow.md
       - alert: StampedeIssueLatencyBurnFast
         expr: |
@@ -461,8 +465,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of late stamps fast'
-          description: '{{ $value | humanizePercentage }} of the paid orders got their stamps later than 5 s after the payment: at this pace the budget of 30 days is gone in two to five days.'
+          summary: 'Issuance-latency SLO of {{ $labels.cluster }}: fast error-budget burn'
+          description: '{{ $value | humanizePercentage }} of paid orders received their stamps more than 5 s after the payment. At this burn rate the 30-day error budget lasts at most two to five days.'
           runbook_url: runbooks/StampedeIssueLatencyBurnFast.md
       - alert: StampedeIssueLatencyBurnSlow
         expr: |
@@ -481,8 +485,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} spends its budget of late stamps'
-          description: '{{ $value | humanizePercentage }} of the paid orders got their stamps later than 5 s after the payment: at this pace the budget of 30 days does not last.'
+          summary: 'Issuance-latency SLO of {{ $labels.cluster }}: slow error-budget burn'
+          description: '{{ $value | humanizePercentage }} of paid orders received their stamps more than 5 s after the payment. At this burn rate the error budget runs out within 30 days.'
           runbook_url: runbooks/StampedeIssueLatencyBurnSlow.md
 
   - name: stampede-alerts-business
@@ -492,16 +496,16 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} has paid orders without stamps'
-          description: '{{ $value }} orders are paid and have no stamps, which one log entry rules out: the ledger is damaged or has a bug.'
+          summary: 'Cluster {{ $labels.cluster }} has paid orders without stamps'
+          description: '{{ $value }} paid orders have no stamps. A payment and its stamps commit in one log entry, so the ledger is corrupt or has a bug.'
           runbook_url: runbooks/StampedePaidNotIssued.md
       - alert: StampedeInvariantViolated
         expr: sum by (cluster, job, invariant) (increase(stampede_invariant_violations_total[5m])) > 0
         labels:
           severity: critical
         annotations:
-          summary: 'The sums of {{ $labels.cluster }} contradict each other: {{ $labels.invariant }}'
-          description: '{{ $value | humanize }} looks at the ledger in 5 minutes found that {{ $labels.invariant }} does not add up.'
+          summary: 'Ledger invariant {{ $labels.invariant }} is violated in {{ $labels.cluster }}'
+          description: '{{ $value | humanize }} checks of the ledger totals in 5 minutes found a violation of the {{ $labels.invariant }} invariant.'
           runbook_url: runbooks/StampedeInvariantViolated.md
       - alert: StampedeRefundsOverdue
         expr: cluster:stampede_oldest_refund_due_age_seconds:max > 86400
@@ -509,8 +513,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }} owes money back for more than a day'
-          description: 'The oldest refund is due for {{ $value | humanizeDuration }}.'
+          summary: 'Cluster {{ $labels.cluster }} has refunds due for more than a day'
+          description: 'The oldest refund has been due for {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeRefundsOverdue.md
       - alert: StampedeStockLow
         expr: cluster:stampede_stock:days_left < 7
@@ -518,8 +522,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} is running out'
-          description: 'At the speed of the last 6 hours series {{ $labels.series }} lasts {{ $value | printf "%.1f" }} days.'
+          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} is low on stock'
+          description: 'At the sales rate of the last 6 hours, series {{ $labels.series }} sells out in {{ $value | printf "%.1f" }} days.'
           runbook_url: runbooks/StampedeStockLow.md
       - alert: StampedeStockExhaustionSoon
         expr: cluster:stampede_stock:days_left < 1
@@ -527,8 +531,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} is about to be sold out'
-          description: 'At the speed of the last 6 hours series {{ $labels.series }} lasts {{ $value | printf "%.1f" }} days.'
+          summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} is predicted to sell out within a day'
+          description: 'At the sales rate of the last 6 hours, series {{ $labels.series }} sells out in {{ $value | printf "%.1f" }} days.'
           runbook_url: runbooks/StampedeStockExhaustionSoon.md
       - alert: StampedeOrdersRefusedForStock
         expr: sum by (cluster, job) (increase(stampede_stock_exhausted_refusals_total[5m])) > 0
@@ -536,8 +540,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.cluster }} refuses orders: a series is sold out'
-          description: '{{ $value | humanize }} orders were refused for want of stamps in 5 minutes.'
+          summary: 'Cluster {{ $labels.cluster }} is rejecting orders: a series is sold out'
+          description: '{{ $value | humanize }} orders were rejected in 5 minutes because their series has too few stamps left.'
           runbook_url: runbooks/StampedeOrdersRefusedForStock.md
       - alert: StampedePaymentsSilent
         expr: sum without (outcome) (cluster:stampede_payments:delta30m) == 0 and cluster:stampede_orders_placed:delta30m > 20
@@ -545,8 +549,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'No payment reaches {{ $labels.cluster }}'
-          description: 'Orders are placed, but {{ $value }} payments were recorded in 30 minutes: a gateway or its way to us is broken.'
+          summary: 'Cluster {{ $labels.cluster }} is receiving no payments'
+          description: 'Orders are being placed, but {{ $value }} payments were recorded in 30 minutes. A gateway, or the network path from it, is down.'
           runbook_url: runbooks/StampedePaymentsSilent.md
       - alert: StampedePaymentSignatureFailures
         expr: sum by (cluster, job, gateway, outcome) (increase(stampede_webhook_notices_total{outcome=~"forged|not_configured"}[5m])) > 0
@@ -554,14 +558,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Notices of {{ $labels.gateway }} cannot be proved'
-          description: '{{ $value | humanize }} notices in 5 minutes ended as {{ $labels.outcome }}: a key was replaced or is missing here, or somebody tries.'
+          summary: 'Webhook notifications from {{ $labels.gateway }} are failing authentication'
+          description: '{{ $value | humanize }} notifications in 5 minutes had the outcome {{ $labels.outcome }}. A key was rotated or is missing on a node, or the notifications are forged.'
           runbook_url: runbooks/StampedePaymentSignatureFailures.md
       - alert: StampedePaymentNoticesUnrecorded
         expr: sum by (cluster, job, gateway, outcome) (increase(stampede_webhook_notices_total{outcome=~"reversed|unknown|unusable|conflict"}[15m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: 'Genuine notices of {{ $labels.gateway }} recorded nothing'
-          description: '{{ $value | humanize }} notices in 15 minutes ended as {{ $labels.outcome }}: money may have moved that the ledger does not know.'
+          summary: 'Authentic webhook notifications from {{ $labels.gateway }} were not recorded'
+          description: '{{ $value | humanize }} notifications in 15 minutes had the outcome {{ $labels.outcome }}. Money may have moved without a record in the ledger.'
           runbook_url: runbooks/StampedePaymentNoticesUnrecorded.md

@@ -1,14 +1,18 @@
-# Recording rules: one value a cluster (`cluster:`) or a node (`instance:`) of what alerts and dashboards ask again and again.
+# Recording rules for the alerts and dashboards: one value per cluster (`cluster:`) or per node
+# (`instance:`).
 #
-# Two kinds of series (metrics.md): those of the replicated ledger (R) are equal on all nodes and are read with `max`, those of a
-# node (N) are added up with `sum`. Summing an R series counts every order three times.
+# metrics.md defines two kinds of series. Replicated ledger series (R) are equal on all nodes and
+# are aggregated with `max`; summing one would count every order once per node. Node series (N) are
+# aggregated with `sum`.
 #
-# A counter of kind R is no counter to Prometheus: a node that starts again replays its log and shows less for a moment, and the
-# highest value falls by a few entries when the node that had it dies. `rate` takes each of both for a reset and adds the whole
-# value. So speeds of the ledger are the `delta` of the maximum.
+# An R counter is not monotonic as Prometheus sees it. A restarted node reports a lower value while
+# it replays its log, and the maximum drops by a few entries when the most advanced node dies.
+# `rate` treats either drop as a counter reset and adds the whole value, so ledger rates use the
+# `delta` of the maximum.
 #
-# The scrape configuration gives every target the labels `job="stampede"` and `cluster`. Series of nodes are grouped `by` these and the
-# metric's own labels, never `without`: a target may have any other (a zone, a rack), which would split its cluster.
+# The scrape configuration gives every target the labels `job="stampede"` and `cluster`. Node series
+# are grouped `by` these and the metric's own labels, never `without`: a target may have other
+# labels (zone, rack) that would split its cluster.
 groups:
   - name: stampede-cluster
     rules:
@@ -76,7 +80,7 @@ groups:
         expr: max by (cluster, job, series) (stampede_serials_issued_total)
       - record: cluster:stampede_documents_stamped:max
         expr: max by (cluster, job) (stampede_documents_stamped_total)
-      # All orders that were ever placed: no order is forgotten.
+      # Total number of orders ever placed: the ledger never deletes an order.
       - record: cluster:stampede_orders:sum
         expr: sum without (state) (cluster:stampede_orders:max)
       - record: cluster:stampede_orders_placed:delta30m
@@ -91,13 +95,14 @@ groups:
         expr: clamp_min(delta(cluster:stampede_serials_issued:max[5m]), 0) / 300
       - record: cluster:stampede_serials_issued:rate6h
         expr: clamp_min(delta(cluster:stampede_serials_issued:max[6h]), 0) / 21600
-      # At the speed of the last six hours; without sales there is no such day (+Inf).
+      # Days of stock left at the sales rate of the last six hours; +Inf without sales.
       - record: cluster:stampede_stock:days_left
         expr: cluster:stampede_stock_free_serials:max / (cluster:stampede_serials_issued:rate6h * 86400)
 
-  # Service levels. Streams stay out: one that ends says nothing of the calls in it. What the ledger refused, what the caller got
-  # wrong and what the caller gave up are neither good nor bad: they are not in the ratio. Turned away for overload is bad, refused
-  # because the series is sold out is not, although both are ResourceExhausted. Once a minute: days of samples are read each time.
+  # Availability SLI. Streams are excluded, because the status of a stream says nothing about the
+  # requests in it. Ledger rejections, client errors and cancellations count as neither good nor bad.
+  # A shed request is a failure and a rejection for a sold-out series is not, although both return
+  # ResourceExhausted. The SLI groups run once a minute because each run reads days of samples.
   - name: stampede-availability
     interval: 1m
     rules:
@@ -179,7 +184,7 @@ groups:
       - record: cluster:stampede_calls_failed:ratio_rate3d
         expr: cluster:stampede_calls_failed:rate3d / cluster:stampede_calls_valid:rate3d
 
-  # Share of the writes that took longer than 250 ms.
+  # Write-latency SLI: the fraction of writes that took longer than 250 ms.
   - name: stampede-write-latency
     interval: 1m
     rules:
@@ -226,7 +231,7 @@ groups:
           1 - sum by (cluster, job) (rate(grpc_server_handling_seconds_bucket{grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment|CancelOrder|VoidOrder|StampDocument|SubmitBatch",le="0.25"}[3d]))
           / cluster:stampede_writes:rate3d
 
-  # Share of the payments that brought stamps later than 5 s after they had come.
+  # Issuance-latency SLI: the fraction of payments whose stamps were issued over 5 s after arrival.
   - name: stampede-issue-latency
     interval: 1m
     rules:

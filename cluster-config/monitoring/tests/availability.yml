@@ -1,7 +1,8 @@
-# Whether the cluster and its nodes serve. Run by `promtool test rules`.
+# Cluster and node availability alerts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 1m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'A node that does not answer, before and after its five minutes'
+  - name: 'A down node fires only after five minutes'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -78,10 +79,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Prometheus has not reached 3 for 5 minutes (up is 0).'
+              description: 'Prometheus has failed to scrape 3 for 5 minutes (up is 0).'
               runbook_url: 'runbooks/StampedeMembersDown.md'
-              summary: 'Node 3 of c does not answer'
-  - name: 'Two of three are down: the majority is lost, and the last node hears no leader'
+              summary: 'Node 3 of c is down'
+  - name: 'Two of three nodes down: quorum is lost and the last node has no leader'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -166,20 +167,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 nodes answer, fewer than a majority of the voters: no order can be placed and no payment recorded.'
+              description: 'Fewer than a majority of the voters are up (nodes up: 1). The cluster cannot place orders or record payments.'
               runbook_url: 'runbooks/StampedeInsufficientMembers.md'
-              summary: 'c has lost its majority'
+              summary: 'Cluster c has lost quorum'
       - {eval_time: 11m, alertname: StampedeNoLeader, exp_alerts: []}
       - eval_time: 12m
         alertname: StampedeNoLeader
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'No node that answers hears a leader (value 0): no order can be placed and no payment recorded.'
+              description: 'No reachable node is in contact with a leader (value 0). The cluster cannot place orders or record payments.'
               runbook_url: 'runbooks/StampedeNoLeader.md'
-              summary: 'c has no leader'
+              summary: 'Cluster c has no leader'
       - {eval_time: 13m, alertname: StampedeNodeWithoutLeader, exp_alerts: []}
-  - name: 'All are down: what the voters were is remembered'
+  - name: 'All nodes down: the voter count is remembered'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x10 0x200'}
@@ -263,10 +264,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '0 nodes answer, fewer than a majority of the voters: no order can be placed and no payment recorded.'
+              description: 'Fewer than a majority of the voters are up (nodes up: 0). The cluster cannot place orders or record payments.'
               runbook_url: 'runbooks/StampedeInsufficientMembers.md'
-              summary: 'c has lost its majority'
-  - name: 'Two of five are down: that is what five are for'
+              summary: 'Cluster c has lost quorum'
+  - name: 'Two of five nodes down: quorum holds'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -397,7 +398,7 @@ tests:
     alert_rule_test:
       - {eval_time: 1h, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 1h, alertname: StampedeNoLeader, exp_alerts: []}
-  - name: 'A cluster that is not made yet has no leader to lose'
+  - name: 'An uninitialised cluster does not fire the no-leader alert'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x60'}
@@ -407,7 +408,7 @@ tests:
     alert_rule_test:
       - {eval_time: 30m, alertname: StampedeNoLeader, exp_alerts: []}
       - {eval_time: 30m, alertname: StampedeInsufficientMembers, exp_alerts: []}
-  - name: 'A node restarts in a minute: nobody is woken'
+  - name: 'A one-minute restart fires no alert'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -507,7 +508,7 @@ tests:
       - {eval_time: 40m, alertname: StampedeZeroFaultTolerance, exp_alerts: []}
       - {eval_time: 40m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
       - {eval_time: 40m, alertname: StampedeNodeRestarting, exp_alerts: []}
-  - name: 'A member that Prometheus was not told of'
+  - name: 'A member is missing from the scrape targets'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -567,10 +568,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Prometheus scrapes 2 nodes, the cluster has more members: nobody would see one of them fail.'
+              description: 'Prometheus scrapes 2 nodes, but the cluster has more members. A failure of one of those would go unnoticed.'
               runbook_url: 'runbooks/StampedeMemberNotScraped.md'
-              summary: 'Prometheus does not know all nodes of c'
-  - name: 'One node is cut off from the others'
+              summary: 'Cluster c has members that Prometheus does not scrape'
+  - name: 'One node is partitioned from the others'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -655,11 +656,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The others have a leader, 3 does not hear it (value 0): it cannot serve.'
+              description: 'Other nodes have a leader, but 3 is not in contact with it (value 0) and cannot serve requests.'
               runbook_url: 'runbooks/StampedeNodeWithoutLeader.md'
-              summary: 'Node 3 of c hears no leader'
+              summary: 'Node 3 of c has lost contact with the leader'
       - {eval_time: 14m, alertname: StampedeNoLeader, exp_alerts: []}
-  - name: 'The leader does not hear one of two followers'
+  - name: 'The leader has lost contact with one of two followers'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -744,10 +745,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The cluster serves, but 0 more voters may fail.'
+              description: 'The cluster is serving, but it can tolerate 0 more voter failures. The next one loses quorum.'
               runbook_url: 'runbooks/StampedeZeroFaultTolerance.md'
-              summary: 'c stops with the next loss'
-  - name: 'Three nodes are restarted one after the other, each away for more than a minute: nobody is woken'
+              summary: 'Cluster c has no fault tolerance left'
+  - name: 'A rolling restart of three nodes, each down for over a minute, fires no alert'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1"}', values: '3x60'}
@@ -755,7 +756,8 @@ tests:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x10 0 1x40'}
       - {series: 'up{cluster="c",job="stampede",instance="2"}', values: '1x11 0 1x40'}
       - {series: 'up{cluster="c",job="stampede",instance="3"}', values: '1x12 0 1x40'}
-      # Each leads when its turn comes. The first sees its own hand-over, a leader after its start, and two more hand-overs.
+      # Each node is the leader when it is restarted. The first node sees its own transfer, a
+      # leader after it starts, and two more transfers.
       - {series: 'stampede_raft_leader_changes_seen_total{cluster="c",job="stampede",instance="1"}', values: '2x9 3 stale 1 2 3x30'}
     alert_rule_test:
       - {eval_time: 14m, alertname: StampedeZeroFaultTolerance, exp_alerts: []}
@@ -763,7 +765,7 @@ tests:
       - {eval_time: 15m, alertname: StampedeMembersDown, exp_alerts: []}
       - {eval_time: 15m, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 20m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
-  - name: 'Five nodes are restarted, and each leads when its turn comes'
+  - name: 'A rolling restart of five nodes, each the leader when it is restarted'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1"}', values: '5x40'}
@@ -771,7 +773,7 @@ tests:
     alert_rule_test:
       - {eval_time: 30m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
       - {eval_time: 34m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
-  - name: 'A single node never had a tolerance'
+  - name: 'A single-node cluster does not fire the fault-tolerance alert'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -885,10 +887,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', term: '4', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2 nodes lead in term 4, which Raft rules out: a serial may be issued twice.'
+              description: '2 nodes claim leadership in term 4, which violates Raft election safety. A serial may be issued twice.'
               runbook_url: 'runbooks/StampedeTwoLeadersInOneTerm.md'
-              summary: 'c has two leaders in term 4'
-  - name: 'A deposed leader that has not noticed leads in an older term'
+              summary: 'Cluster c has two leaders in term 4'
+  - name: 'A deposed leader in an older term is not a second leader'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -968,7 +970,7 @@ tests:
       - {series: 'stampede_clock_offset_seconds{cluster="c",job="stampede",instance="3",node="3"}', values: '0.01x500'}
     alert_rule_test:
       - {eval_time: 1m, alertname: StampedeTwoLeadersInOneTerm, exp_alerts: []}
-  - name: 'The leader changes every two minutes; one hand-over is none of it'
+  - name: 'A leader change every two minutes fires; a single leadership transfer does not'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -1054,10 +1056,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '7.5 leader changes in 15 minutes: each is a pause for all writes.'
+              description: 'The leader changed 7.5 times in 15 minutes. Each change pauses all writes.'
               runbook_url: 'runbooks/StampedeFrequentLeaderChanges.md'
-              summary: 'c changes its leader often'
-  - name: 'Consensus stops on one node'
+              summary: 'Cluster c has frequent leader changes'
+  - name: 'Raft stops on one node'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -1142,10 +1144,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Node 3 met a fatal error (value 0) and ends: the disk, damage, or a bug.'
+              description: 'Node 3 hit a fatal error (value 0) and is exiting. The cause is a disk failure, corruption or a bug.'
               runbook_url: 'runbooks/StampedeRaftStopped.md'
-              summary: 'Consensus has stopped on 3'
-  - name: 'A node of another serial key is not ready; one that is drained on purpose is no alert'
+              summary: 'Raft has stopped on node 3'
+  - name: 'A node with the wrong serial key fires the readiness alert; a drained node does not'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -1230,10 +1232,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '2', name: 'serial_key', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '/readyz of 2 has failed by serial_key for 10 minutes (value 0): no calls should be sent there.'
+              description: '/readyz on 2 has failed check serial_key for 10 minutes (value 0). The node should receive no traffic.'
               runbook_url: 'runbooks/StampedeNodeNotReady.md'
-              summary: 'Node 2 fails the check serial_key'
-  - name: 'A drain that was forgotten'
+              summary: 'Node 2 is failing readiness check serial_key'
+  - name: 'A forgotten drain fires the readiness alert'
     interval: 1m
     input_series:
       - {series: 'stampede_draining{cluster="c",job="stampede",instance="3"}', values: '0x10 1x90'}
@@ -1245,10 +1247,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '3', name: 'serving', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '/readyz of 3 has failed by serving for 10 minutes (value 0): no calls should be sent there.'
+              description: '/readyz on 3 has failed check serving for 10 minutes (value 0). The node should receive no traffic.'
               runbook_url: 'runbooks/StampedeNodeNotReady.md'
-              summary: 'Node 3 fails the check serving'
-  - name: 'A node that starts every three minutes; a rolling restart starts it once'
+              summary: 'Node 3 is failing readiness check serving'
+  - name: 'A restart every three minutes fires; a single restart does not'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -1307,10 +1309,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '2', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '10 starts in 30 minutes.'
+              description: 'The node started 10 times in 30 minutes.'
               runbook_url: 'runbooks/StampedeNodeRestarting.md'
-              summary: 'Node 2 starts again and again'
-  - name: 'Nodes in three zones are one cluster'
+              summary: 'Node 2 is crash looping'
+  - name: 'Nodes in three zones count as one cluster'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1",zone="z1"}', values: '1x20'}
@@ -1325,7 +1327,7 @@ tests:
     alert_rule_test:
       - {eval_time: 20m, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 20m, alertname: StampedeMemberNotScraped, exp_alerts: []}
-  - name: 'Two leaders in one term, each in its zone'
+  - name: 'Two leaders in one term, in different zones'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_is_leader{cluster="c",job="stampede",instance="1",zone="z1"}', values: '1x5'}
@@ -1338,10 +1340,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', term: '4', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2 nodes lead in term 4, which Raft rules out: a serial may be issued twice.'
+              description: '2 nodes claim leadership in term 4, which violates Raft election safety. A serial may be issued twice.'
               runbook_url: 'runbooks/StampedeTwoLeadersInOneTerm.md'
-              summary: 'c has two leaders in term 4'
-  - name: 'The watchdog goes on while a target is down, and stops when the last one vanishes'
+              summary: 'Cluster c has two leaders in term 4'
+  - name: 'The watchdog keeps firing while a target is down and stops when the last target disappears'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x4 0x4 stale'}
@@ -1351,7 +1353,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'none', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
+              description: 'This alert always fires, to prove that the alerting pipeline works. Its receiver should page when it stops.'
               runbook_url: 'runbooks/StampedeWatchdog.md'
-              summary: 'Prometheus watches c'
+              summary: 'Watchdog for cluster c'
       - {eval_time: 10m, alertname: StampedeWatchdog, exp_alerts: []}

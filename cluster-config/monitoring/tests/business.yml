@@ -1,7 +1,8 @@
-# Money, stamps, gateways. Run by `promtool test rules`.
+# Money, stamp and payment gateway alerts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 1m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'A paid order without stamps is told at once, and once for all nodes'
+  - name: 'A paid order without stamps fires immediately, once per cluster'
     interval: 1m
     input_series:
       - {series: 'stampede_paid_not_issued_orders{cluster="c",job="stampede",instance="1"}', values: '0x10 2x10'}
@@ -30,10 +31,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2 orders are paid and have no stamps, which one log entry rules out: the ledger is damaged or has a bug.'
+              description: '2 paid orders have no stamps. A payment and its stamps commit in one log entry, so the ledger is corrupt or has a bug.'
               runbook_url: 'runbooks/StampedePaidNotIssued.md'
-              summary: 'c has paid orders without stamps'
-  - name: 'A refund is due for 25 hours; one of 23 hours is none'
+              summary: 'Cluster c has paid orders without stamps'
+  - name: 'A refund due for 25 hours fires; one due for 23 hours does not'
     interval: 1m
     input_series:
       - {series: 'stampede_oldest_refund_due_age_seconds{cluster="c",job="stampede",instance="1"}', values: '82800x30 90000x60'}
@@ -46,10 +47,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The oldest refund is due for 1d 1h 0m 0s.'
+              description: 'The oldest refund has been due for 1d 1h 0m 0s.'
               runbook_url: 'runbooks/StampedeRefundsOverdue.md'
-              summary: 'c owes money back for more than a day'
-  - name: 'What is owed back is told by reason, once for all nodes'
+              summary: 'Cluster c has refunds due for more than a day'
+  - name: 'Refunds due are recorded by reason, once per cluster'
     interval: 1m
     input_series:
       - {series: 'stampede_refunds_due_orders{cluster="c",job="stampede",instance="1",reason="no_stock"}', values: '3x10'}
@@ -62,7 +63,7 @@ tests:
         exp_samples:
           - {labels: 'cluster:stampede_refunds_due_orders:max{cluster="c",job="stampede",reason="no_stock"}', value: 3}
           - {labels: 'cluster:stampede_refunds_due_orders:max{cluster="c",job="stampede",reason="void"}', value: 1}
-  - name: 'Orders are refused because the series is sold out; a single refusal long ago is over'
+  - name: 'Rejections for a sold-out series fire; a single old rejection does not'
     interval: 1m
     input_series:
       - {series: 'stampede_stock_exhausted_refusals_total{cluster="c",job="stampede",instance="1"}', values: '0x10 1x20 1+30x40'}
@@ -75,10 +76,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '150 orders were refused for want of stamps in 5 minutes.'
+              description: '150 orders were rejected in 5 minutes because their series has too few stamps left.'
               runbook_url: 'runbooks/StampedeOrdersRefusedForStock.md'
-              summary: 'c refuses orders: a series is sold out'
-  - name: 'Orders come and no payment does'
+              summary: 'Cluster c is rejecting orders: a series is sold out'
+  - name: 'Orders are placed but no payments arrive'
     interval: 1m
     input_series:
       - {series: 'stampede_orders{cluster="c",job="stampede",instance="1",state="awaiting_payment"}', values: '0+5x100'}
@@ -94,10 +95,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Orders are placed, but 0 payments were recorded in 30 minutes: a gateway or its way to us is broken.'
+              description: 'Orders are being placed, but 0 payments were recorded in 30 minutes. A gateway, or the network path from it, is down.'
               runbook_url: 'runbooks/StampedePaymentsSilent.md'
-              summary: 'No payment reaches c'
-  - name: 'At night two orders come and are not paid'
+              summary: 'Cluster c is receiving no payments'
+  - name: 'Two unpaid orders at night fire no alert'
     interval: 1m
     input_series:
       - {series: 'stampede_orders{cluster="c",job="stampede",instance="1",state="awaiting_payment"}', values: '5x30 7x100'}
@@ -108,7 +109,7 @@ tests:
       - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="3",outcome="applied"}', values: '7x100'}
     alert_rule_test:
       - {eval_time: 60m, alertname: StampedePaymentsSilent, exp_alerts: []}
-  - name: 'Notices with signatures that are wrong'
+  - name: 'Webhook notifications with invalid signatures'
     interval: 1m
     input_series:
       - {series: 'stampede_webhook_notices_total{cluster="c",job="stampede",instance="1",gateway="midtrans",outcome="forged"}', values: '0x10 0+3x60'}
@@ -120,11 +121,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', gateway: 'midtrans', outcome: 'forged', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '15 notices in 5 minutes ended as forged: a key was replaced or is missing here, or somebody tries.'
+              description: '15 notifications in 5 minutes had the outcome forged. A key was rotated or is missing on a node, or the notifications are forged.'
               runbook_url: 'runbooks/StampedePaymentSignatureFailures.md'
-              summary: 'Notices of midtrans cannot be proved'
+              summary: 'Webhook notifications from midtrans are failing authentication'
       - {eval_time: 20m, alertname: StampedePaymentNoticesUnrecorded, exp_alerts: []}
-  - name: 'Notices of a gateway whose address has a slip'
+  - name: 'Webhook notifications sent to a mistyped path'
     interval: 1m
     input_series:
       - {series: 'stampede_webhook_notices_total{cluster="c",job="stampede",instance="1",gateway="other",outcome="not_configured"}', values: '0x10 0+3x60'}
@@ -135,10 +136,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', gateway: 'other', outcome: 'not_configured', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '15 notices in 5 minutes ended as not_configured: a key was replaced or is missing here, or somebody tries.'
+              description: '15 notifications in 5 minutes had the outcome not_configured. A key was rotated or is missing on a node, or the notifications are forged.'
               runbook_url: 'runbooks/StampedePaymentSignatureFailures.md'
-              summary: 'Notices of other cannot be proved'
-  - name: 'The gateway takes money back'
+              summary: 'Webhook notifications from other are failing authentication'
+  - name: 'The gateway reverses a payment'
     interval: 1m
     input_series:
       - {series: 'stampede_webhook_notices_total{cluster="c",job="stampede",instance="1",gateway="midtrans",outcome="reversed"}', values: '0x10 1x60'}
@@ -150,12 +151,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', gateway: 'midtrans', outcome: 'reversed', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 notices in 15 minutes ended as reversed: money may have moved that the ledger does not know.'
+              description: '1 notifications in 15 minutes had the outcome reversed. Money may have moved without a record in the ledger.'
               runbook_url: 'runbooks/StampedePaymentNoticesUnrecorded.md'
-              summary: 'Genuine notices of midtrans recorded nothing'
+              summary: 'Authentic webhook notifications from midtrans were not recorded'
       - {eval_time: 12m, alertname: StampedePaymentSignatureFailures, exp_alerts: []}
       - {eval_time: 50m, alertname: StampedePaymentNoticesUnrecorded, exp_alerts: []}
-  - name: 'A gateway has a word that we do not know'
+  - name: 'The gateway sends an unrecognised status'
     interval: 1m
     input_series:
       - {series: 'stampede_webhook_notices_total{cluster="c",job="stampede",instance="1",gateway="xendit",outcome="unknown"}', values: '0x10 1x60'}
@@ -167,10 +168,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', gateway: 'xendit', outcome: 'unknown', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 notices in 15 minutes ended as unknown: money may have moved that the ledger does not know.'
+              description: '1 notifications in 15 minutes had the outcome unknown. Money may have moved without a record in the ledger.'
               runbook_url: 'runbooks/StampedePaymentNoticesUnrecorded.md'
-              summary: 'Genuine notices of xendit recorded nothing'
-  - name: 'The sums of one node contradict each other'
+              summary: 'Authentic webhook notifications from xendit were not recorded'
+  - name: 'One node violates a ledger invariant'
     interval: 1m
     input_series:
       - {series: 'stampede_invariant_violations_total{cluster="c",job="stampede",instance="1",invariant="money"}', values: '0x10 0+6x10'}
@@ -183,6 +184,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', invariant: 'money', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '6 looks at the ledger in 5 minutes found that money does not add up.'
+              description: '6 checks of the ledger totals in 5 minutes found a violation of the money invariant.'
               runbook_url: 'runbooks/StampedeInvariantViolated.md'
-              summary: 'The sums of c contradict each other: money'
+              summary: 'Ledger invariant money is violated in c'

@@ -1,7 +1,8 @@
-# Work that is turned away. Run by `promtool test rules`.
+# Load shedding alerts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 1m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'Two of a hundred calls are turned away, none of them money'
+  - name: '2 % of requests are shed, none of them payments'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_proposals_total{cluster="c",job="stampede",instance="1",outcome="committed"}', values: '0+980x60'}
@@ -64,11 +65,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2% of the calls to write were turned away early in the last 5 minutes.'
+              description: '2% of write requests were shed in the last 5 minutes.'
               runbook_url: 'runbooks/StampedeSheddingLoad.md'
-              summary: 'c turns work away'
+              summary: 'Cluster c is shedding load'
       - {eval_time: 20m, alertname: StampedeSheddingPayments, exp_alerts: []}
-  - name: 'Payments are turned away'
+  - name: 'Payments are shed'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_proposals_total{cluster="c",job="stampede",instance="1",outcome="committed"}', values: '0+980x60'}
@@ -115,11 +116,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '5 confirmations of paid money were turned away or waited in vain in 5 minutes, or connections were given up that may have brought them.'
+              description: 'In 5 minutes, 5 payment confirmations were shed or timed out in the queue, or webhook connections that may have carried one were evicted.'
               runbook_url: 'runbooks/StampedeSheddingPayments.md'
-              summary: 'c turns payments away'
+              summary: 'Cluster c is shedding payments'
       - {eval_time: 20m, alertname: StampedeSheddingLoad, exp_alerts: []}
-  - name: 'Notices find no room on the webhook port'
+  - name: 'The webhook port sheds notifications at its concurrency limit'
     interval: 1m
     input_series:
       - {series: 'stampede_admission_shed_total{cluster="c",job="stampede",instance="1",class="confirmation"}', values: '0+0x60'}
@@ -132,10 +133,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '10 confirmations of paid money were turned away or waited in vain in 5 minutes, or connections were given up that may have brought them.'
+              description: 'In 5 minutes, 10 payment confirmations were shed or timed out in the queue, or webhook connections that may have carried one were evicted.'
               runbook_url: 'runbooks/StampedeSheddingPayments.md'
-              summary: 'c turns payments away'
-  - name: 'Connections to the webhook port are given up for others'
+              summary: 'Cluster c is shedding payments'
+  - name: 'The webhook port evicts connections to admit new ones'
     interval: 1m
     input_series:
       - {series: 'stampede_admission_shed_total{cluster="c",job="stampede",instance="1",class="confirmation"}', values: '0+0x60'}
@@ -149,10 +150,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '10 confirmations of paid money were turned away or waited in vain in 5 minutes, or connections were given up that may have brought them.'
+              description: 'In 5 minutes, 10 payment confirmations were shed or timed out in the queue, or webhook connections that may have carried one were evicted.'
               runbook_url: 'runbooks/StampedeSheddingPayments.md'
-              summary: 'c turns payments away'
-  - name: 'Payments are let in and wait in vain'
+              summary: 'Cluster c is shedding payments'
+  - name: 'Payments are admitted but time out in the queue'
     interval: 1m
     input_series:
       - {series: 'stampede_admission_shed_total{cluster="c",job="stampede",instance="1",class="confirmation"}', values: '0+0x60'}
@@ -166,10 +167,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '5 confirmations of paid money were turned away or waited in vain in 5 minutes, or connections were given up that may have brought them.'
+              description: 'In 5 minutes, 5 payment confirmations were shed or timed out in the queue, or webhook connections that may have carried one were evicted.'
               runbook_url: 'runbooks/StampedeSheddingPayments.md'
-              summary: 'c turns payments away'
-  - name: 'Clients find no place on the client port of one node'
+              summary: 'Cluster c is shedding payments'
+  - name: 'The client port of one node is at its connection limit'
     interval: 1m
     input_series:
       - {series: 'stampede_client_connections_turned_away_total{cluster="c",job="stampede",instance="1"}', values: '0+2x60'}
@@ -181,6 +182,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', instance: '1'}
             exp_annotations:
-              description: '10 connections to the client port were closed in 5 minutes because all places are taken: payments come over them, too.'
+              description: 'The client port rejected 10 connections in 5 minutes because it is at its limit. Payments also arrive on this port.'
               runbook_url: 'runbooks/StampedeClientPortFull.md'
-              summary: '1 closes new connections of its clients'
+              summary: 'Node 1 has reached its client connection limit'

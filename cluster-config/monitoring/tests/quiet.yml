@@ -1,7 +1,8 @@
-# What must not wake anybody: nothing to do, clients that err, one node of three that is down. Run by `promtool test rules`.
+# No spurious alerts when the cluster is idle, clients make errors, or one node of three is down.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 5m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'Nobody calls: no ratio of nothing wakes anybody'
+  - name: 'An idle cluster fires no ratio alert'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -278,9 +279,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'none', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'It proves that alerts get through: whoever receives it should call out when it stops.'
+              description: 'This alert always fires, to prove that the alerting pipeline works. Its receiver should page when it stops.'
               runbook_url: 'runbooks/StampedeWatchdog.md'
-              summary: 'Prometheus watches c'
+              summary: 'Watchdog for cluster c'
       - {eval_time: 8h, alertname: StampedeMembersDown, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeMemberNotScraped, exp_alerts: []}
@@ -331,7 +332,7 @@ tests:
       - {eval_time: 8h, alertname: StampedePaymentsSilent, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentSignatureFailures, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentNoticesUnrecorded, exp_alerts: []}
-  - name: 'Clients err, give up, and ask for what is not there: their faults are not ours'
+  - name: 'Client errors, cancellations and not-found responses do not count against the SLO'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -637,7 +638,7 @@ tests:
       - {eval_time: 8h, alertname: StampedePaymentsSilent, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentSignatureFailures, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentNoticesUnrecorded, exp_alerts: []}
-  - name: 'One node of three is down, the others serve: that it is down and that the next loss stops all, nothing else'
+  - name: 'One node of three down fires only the node-down and fault-tolerance alerts'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -898,9 +899,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Prometheus has not reached 3 for 5 minutes (up is 0).'
+              description: 'Prometheus has failed to scrape 3 for 5 minutes (up is 0).'
               runbook_url: 'runbooks/StampedeMembersDown.md'
-              summary: 'Node 3 of c does not answer'
+              summary: 'Node 3 of c is down'
       - {eval_time: 8h, alertname: StampedeInsufficientMembers, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeMemberNotScraped, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeNoLeader, exp_alerts: []}
@@ -910,9 +911,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The cluster serves, but 0 more voters may fail.'
+              description: 'The cluster is serving, but it can tolerate 0 more voter failures. The next one loses quorum.'
               runbook_url: 'runbooks/StampedeZeroFaultTolerance.md'
-              summary: 'c stops with the next loss'
+              summary: 'Cluster c has no fault tolerance left'
       - {eval_time: 8h, alertname: StampedeTwoLeadersInOneTerm, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRaftStopped, exp_alerts: []}

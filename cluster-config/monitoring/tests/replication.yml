@@ -1,7 +1,8 @@
-# Consensus, disks, clocks, versions. Run by `promtool test rules`.
+# Consensus, disk latency, clock and version alerts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 1m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'A follower that answers falls behind'
+  - name: 'A reachable follower falls behind'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -104,10 +105,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', peer: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '9000 entries of the log are not known to be on the disk of node 3, which answers.'
+              description: 'Node 3 is up, but has not acknowledged 9000 log entries as durable.'
               runbook_url: 'runbooks/StampedeFollowerLagging.md'
-              summary: 'Node 3 of c lags behind'
-  - name: 'A follower that is down lags, of course'
+              summary: 'Follower 3 of c is lagging'
+  - name: 'A follower that is down does not fire the lag alert'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -189,7 +190,7 @@ tests:
       - {series: 'stampede_raft_replication_lag_entries{cluster="c",job="stampede",instance="1",peer="2"}', values: '0x60'}
     alert_rule_test:
       - {eval_time: 40m, alertname: StampedeFollowerLagging, exp_alerts: []}
-  - name: 'A learner joins in ten minutes; another does not for an hour'
+  - name: 'A learner promoted in ten minutes does not fire; one left for an hour does'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -275,10 +276,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 members have been without a vote for an hour: joining has stopped half-way.'
+              description: 'The cluster has had learners for an hour (now 1). A join has not been completed.'
               runbook_url: 'runbooks/StampedeLearnerStuck.md'
-              summary: 'A learner of c does not become a voter'
-  - name: 'Three syncs of a hundred take a tenth of a second'
+              summary: 'Cluster c has a learner that has not been promoted'
+  - name: '3 % of fsyncs take 100 ms'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_log_sync_duration_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.004096"}', values: '0+97x60'}
@@ -304,11 +305,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '99 % of the log writes with their sync took up to 109.2ms.'
+              description: 'The p99 latency of a log write and its fsync is 109.2ms.'
               runbook_url: 'runbooks/StampedeSlowFsync.md'
-              summary: 'The disk of 1 syncs slowly'
+              summary: 'High fsync latency on node 1'
       - {eval_time: 20m, alertname: StampedeVerySlowFsync, exp_alerts: []}
-  - name: 'Three syncs of a hundred take half a second'
+  - name: '3 % of fsyncs take 500 ms'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_log_sync_duration_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.004096"}', values: '0+97x60'}
@@ -326,10 +327,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '99 % of the log writes with their sync took up to 436.9ms: as long as a write may take in all.'
+              description: 'The p99 latency of a log write and its fsync is 436.9ms, above the 250 ms SLO threshold for a whole write.'
               runbook_url: 'runbooks/StampedeVerySlowFsync.md'
-              summary: 'The disk of 1 hardly syncs'
-  - name: 'Three applies of a hundred take a quarter of a second; at the other node they are quick'
+              summary: 'Very high fsync latency on node 1'
+  - name: '3 % of applies take 250 ms on one node; the other node is fast'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_apply_duration_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.004096"}', values: '0+97x60'}
@@ -355,10 +356,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '99 % of the writes to the ledger took up to 218.5ms.'
+              description: 'The p99 latency of applying entries to the ledger is 218.5ms.'
               runbook_url: 'runbooks/StampedeSlowApply.md'
-              summary: 'Node 1 applies slowly'
-  - name: 'A leader gives its office up because its disk stalls'
+              summary: 'High apply latency on node 1'
+  - name: 'A leader steps down because its disk stalls'
     interval: 1m
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x500'}
@@ -443,11 +444,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 gave up leadership 1 times in 15 minutes because a sync did not end.'
+              description: 'Node 1 stepped down 1 times in 15 minutes because an fsync stalled.'
               runbook_url: 'runbooks/StampedeDiskStalled.md'
-              summary: 'The disk of leader 1 stalled'
+              summary: 'Disk stall on leader 1'
       - {eval_time: 40m, alertname: StampedeDiskStalled, exp_alerts: []}
-  - name: 'Two of a hundred writes end unknown'
+  - name: '2 % of writes have an unknown outcome'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_proposals_total{cluster="c",job="stampede",instance="1",outcome="committed"}', values: '0+980x60'}
@@ -494,10 +495,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2% of the writes ended with an unknown outcome in the last 5 minutes.'
+              description: '2% of writes ended with an unknown outcome in the last 5 minutes.'
               runbook_url: 'runbooks/StampedeOutcomesUnknown.md'
-              summary: 'Callers of c do not learn what happened'
-  - name: 'One write in five minutes ends unknown, of one'
+              summary: 'Cluster c has a high rate of unknown write outcomes'
+  - name: 'A single write in five minutes with an unknown outcome is too little traffic to fire'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_proposals_total{cluster="c",job="stampede",instance="1",outcome="committed"}', values: '0x60'}
@@ -505,7 +506,7 @@ tests:
     alert_rule_test:
       - {eval_time: 12m, alertname: StampedeOutcomesUnknown, exp_alerts: []}
       - {eval_time: 16m, alertname: StampedeOutcomesUnknown, exp_alerts: []}
-  - name: 'Members are swapped in a minute; another time the leader dies half-way'
+  - name: 'A one-minute membership change does not fire; one interrupted by a leader crash does'
     interval: 1m
     input_series:
       - {series: 'stampede_raft_membership_joint{cluster="c",job="stampede",instance="1"}', values: '0x10 1 0x10 1x40'}
@@ -517,10 +518,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'For 10 minutes both the old and the new voters have had to agree to everything (value 1): a loss in either stops the cluster.'
+              description: 'A membership change has been incomplete for 10 minutes (value 1). Losing a majority of either the old or the new voters stops the cluster.'
               runbook_url: 'runbooks/StampedeJointMembershipStuck.md'
-              summary: 'A change of the members of c is half done'
-  - name: 'Two nodes find that the ledger of the third differs, and the third finds it, too: one alert'
+              summary: 'Cluster c is stuck in joint consensus'
+  - name: 'All three nodes report the same diverged ledger: one alert'
     interval: 1m
     input_series:
       - {series: 'stampede_ledger_differs{cluster="c",job="stampede",instance="1",node="1"}', values: '0x60'}
@@ -536,10 +537,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', node: '3', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'By their digests most voters hold the same ledger and node 3 does not (value 1): it serves nobody until it is replaced.'
+              description: 'The ledger digest of node 3 differs from that of a majority of the voters (value 1). The node rejects all requests until it is replaced.'
               runbook_url: 'runbooks/StampedeLedgerDiffers.md'
-              summary: 'Node 3 of c holds another ledger than most'
-  - name: 'Two nodes are left, and differ'
+              summary: 'Ledger of node 3 of c has diverged'
+  - name: 'The two remaining nodes have different ledgers'
     interval: 1m
     input_series:
       - {series: 'stampede_ledgers_disagree{cluster="c",job="stampede",instance="1"}', values: '0x10 1x60'}
@@ -550,10 +551,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Nodes hold different ledgers as of one log index, and no majority holds the same (value 1): all go on serving.'
+              description: 'Nodes have different ledgers at the same log index, and no majority agrees on one (value 1). All nodes keep serving.'
               runbook_url: 'runbooks/StampedeLedgersDisagree.md'
-              summary: 'The ledgers of c differ, and nobody knows which is right'
-  - name: 'A clock a second ahead'
+              summary: 'Ledgers of c have diverged with no majority'
+  - name: 'A clock is one second ahead'
     interval: 1m
     input_series:
       - {series: 'stampede_clock_offset_seconds{cluster="c",job="stampede",instance="1",node="2"}', values: '0.01x10 1x60'}
@@ -564,10 +565,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', node: '2', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The clock of node 2 differs by 1s from the time that the cluster goes by.'
+              description: 'The clock of node 2 differs from cluster time by 1s.'
               runbook_url: 'runbooks/StampedeClockSkew.md'
-              summary: 'The clock of node 2 of c is wrong'
-  - name: 'A clock behind counts as well'
+              summary: 'Clock skew on node 2 of c'
+  - name: 'A clock that is behind also fires'
     interval: 1m
     input_series:
       - {series: 'stampede_clock_offset_seconds{cluster="c",job="stampede",instance="1",node="2"}', values: '-1x60'}
@@ -577,10 +578,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', node: '2', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The clock of node 2 differs by 1s from the time that the cluster goes by.'
+              description: 'The clock of node 2 differs from cluster time by 1s.'
               runbook_url: 'runbooks/StampedeClockSkew.md'
-              summary: 'The clock of node 2 of c is wrong'
-  - name: 'An upgrade that takes half an hour, and one that does not end'
+              summary: 'Clock skew on node 2 of c'
+  - name: 'A half-hour upgrade does not fire; an unfinished one does'
     interval: 1m
     input_series:
       - {series: 'stampede_build_info{cluster="c",job="stampede",instance="1",version="0.1.0",revision="a"}', values: '1x30'}
@@ -595,6 +596,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2 versions have run side by side for an hour: an upgrade has stopped half-way.'
+              description: '2 versions have been running for an hour. An upgrade has not been completed.'
               runbook_url: 'runbooks/StampedeVersionSkew.md'
-              summary: 'c runs different versions'
+              summary: 'Cluster c is running mixed versions'

@@ -1,7 +1,8 @@
-# Budgets of 30 days that are spent over days. Run by `promtool test rules`.
+# Slow burn of the 30-day error budgets, over several days.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 15m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'One of a thousand calls fails for three days: a ticket, no page; half of one is within the budget'
+  - name: '0.1 % of requests fail for three days: a ticket, not a page'
     interval: 3m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+999x1560'}
@@ -36,11 +37,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '0.1% of the calls failed: at this pace the budget of 30 days does not last.'
+              description: '0.1% of requests failed. At this burn rate the error budget runs out within 30 days.'
               runbook_url: 'runbooks/StampedeAvailabilityBurnSlow.md'
-              summary: 'c spends its budget of failed calls'
+              summary: 'Availability SLO of c: slow error-budget burn'
       - {eval_time: 75h, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
-  - name: 'Four of ten thousand calls fail for three days: what the budget is for'
+  - name: '0.04 % of requests fail for three days: within the error budget'
     interval: 3m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+9996x1560'}
@@ -56,7 +57,7 @@ tests:
     alert_rule_test:
       - {eval_time: 75h, alertname: StampedeAvailabilityBurnSlow, exp_alerts: []}
       - {eval_time: 75h, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
-  - name: 'Two of a hundred writes are slow for three days'
+  - name: '2 % of writes are slow for three days'
     interval: 3m
     input_series:
       - {series: 'grpc_server_handling_seconds_bucket{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment",le="0.064"}', values: '0+0x1560'}
@@ -71,11 +72,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2% of the writes took longer than 250 ms: at this pace the budget of 30 days does not last.'
+              description: '2% of writes took longer than 250 ms. At this burn rate the error budget runs out within 30 days.'
               runbook_url: 'runbooks/StampedeWriteLatencyBurnSlow.md'
-              summary: 'c spends its budget of slow writes'
+              summary: 'Write-latency SLO of c: slow error-budget burn'
       - {eval_time: 75h, alertname: StampedeWriteLatencyBurnFast, exp_alerts: []}
-  - name: 'Half a percent of the writes is slow for three days'
+  - name: '0.5 % of writes are slow for three days'
     interval: 3m
     input_series:
       - {series: 'grpc_server_handling_seconds_bucket{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment",le="0.064"}', values: '0+0x1560'}
@@ -86,7 +87,7 @@ tests:
       - {series: 'grpc_server_handling_seconds_count{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment"}', values: '0+1000x1560'}
     alert_rule_test:
       - {eval_time: 75h, alertname: StampedeWriteLatencyBurnSlow, exp_alerts: []}
-  - name: 'Two of a thousand wait longer than 5 s for three days'
+  - name: '0.2 % of paid orders wait longer than 5 s for three days'
     interval: 3m
     input_series:
       - {series: 'stampede_issue_latency_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.25"}', values: '0+0x1560'}
@@ -100,7 +101,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '0.2% of the paid orders got their stamps later than 5 s after the payment: at this pace the budget of 30 days does not last.'
+              description: '0.2% of paid orders received their stamps more than 5 s after the payment. At this burn rate the error budget runs out within 30 days.'
               runbook_url: 'runbooks/StampedeIssueLatencyBurnSlow.md'
-              summary: 'c spends its budget of late stamps'
+              summary: 'Issuance-latency SLO of c: slow error-budget burn'
       - {eval_time: 75h, alertname: StampedeIssueLatencyBurnFast, exp_alerts: []}

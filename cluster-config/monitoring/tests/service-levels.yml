@@ -1,7 +1,8 @@
-# Budgets of 30 days: availability 99.95 %, writes 99 % within 250 ms, stamps 99.9 % within 5 s. Run by `promtool test rules`.
+# 30-day SLOs: availability 99.95 %, writes 99 % within 250 ms, issuance 99.9 % within 5 s.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 5m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'Two of a hundred calls fail: a page within minutes; an hour after they are good again, none'
+  - name: '2 % of requests fail: pages within minutes, and is resolved an hour after recovery'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+1000x400 400980+980x120'}
@@ -32,10 +33,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2% of the calls failed: at this pace the budget of 30 days is gone in two to five days.'
+              description: '2% of requests failed. At this burn rate the 30-day error budget lasts at most two to five days.'
               runbook_url: 'runbooks/StampedeAvailabilityBurnFast.md'
-              summary: 'c spends its budget of failed calls fast'
-  - name: 'The same of calls so rare that they say nothing'
+              summary: 'Availability SLO of c: fast error-budget burn'
+  - name: 'The same error ratio with too little traffic fires no alert'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+1x400 401+1x120'}
@@ -44,7 +45,7 @@ tests:
     alert_rule_test:
       - {eval_time: 430m, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
-  - name: 'All orders are refused because the series is sold out: that is no failure'
+  - name: 'Rejections for a sold-out series do not count as failures'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+1000x400 400500+500x120'}
@@ -55,7 +56,7 @@ tests:
     alert_rule_test:
       - {eval_time: 8h, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeAvailabilityBurnSlow, exp_alerts: []}
-  - name: 'A minute of failures is over before anybody is woken'
+  - name: 'One minute of failures does not page'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+1000x520'}
@@ -64,7 +65,7 @@ tests:
     alert_rule_test:
       - {eval_time: 442m, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeAvailabilityBurnFast, exp_alerts: []}
-  - name: 'A fifth of the writes takes longer than 250 ms'
+  - name: '20 % of writes take longer than 250 ms'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handling_seconds_bucket{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment",le="0.064"}', values: '0+0x520'}
@@ -79,10 +80,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '20% of the writes took longer than 250 ms: at this pace the budget of 30 days is gone in two to five days.'
+              description: '20% of writes took longer than 250 ms. At this burn rate the 30-day error budget lasts at most two to five days.'
               runbook_url: 'runbooks/StampedeWriteLatencyBurnFast.md'
-              summary: 'c spends its budget of slow writes fast'
-  - name: 'Slow reads and slow streams are no slow writes'
+              summary: 'Write-latency SLO of c: fast error-budget burn'
+  - name: 'Slow reads and streams do not count as slow writes'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handling_seconds_bucket{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment",le="0.064"}', values: '0+0x520'}
@@ -106,7 +107,7 @@ tests:
     alert_rule_test:
       - {eval_time: 8h, alertname: StampedeWriteLatencyBurnFast, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeWriteLatencyBurnSlow, exp_alerts: []}
-  - name: 'Two of a hundred paid orders wait longer than 5 s'
+  - name: '2 % of paid orders wait longer than 5 s'
     interval: 1m
     input_series:
       - {series: 'stampede_issue_latency_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.25"}', values: '0+0x520'}
@@ -120,10 +121,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '2% of the paid orders got their stamps later than 5 s after the payment: at this pace the budget of 30 days is gone in two to five days.'
+              description: '2% of paid orders received their stamps more than 5 s after the payment. At this burn rate the 30-day error budget lasts at most two to five days.'
               runbook_url: 'runbooks/StampedeIssueLatencyBurnFast.md'
-              summary: 'c spends its budget of late stamps fast'
-  - name: 'All take between one second and five'
+              summary: 'Issuance-latency SLO of c: fast error-budget burn'
+  - name: 'Issuance latencies between 1 s and 5 s meet the SLO'
     interval: 1m
     input_series:
       - {series: 'stampede_issue_latency_seconds_bucket{cluster="c",job="stampede",instance="1",le="0.25"}', values: '0+0x520'}

@@ -1,7 +1,8 @@
-# How long a series lasts. Run by `promtool test rules`.
+# Stock exhaustion forecasts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 5m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'At 100 stamps a minute half a million last three days'
+  - name: 'At 100 stamps a minute, 500,000 last three days'
     interval: 1m
     input_series:
       - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '500000x500'}
@@ -32,11 +33,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', series: 'CPN', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'At the speed of the last 6 hours series CPN lasts 3.5 days.'
+              description: 'At the sales rate of the last 6 hours, series CPN sells out in 3.5 days.'
               runbook_url: 'runbooks/StampedeStockLow.md'
-              summary: 'Series CPN of c is running out'
+              summary: 'Series CPN of c is low on stock'
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
-  - name: 'At 100 stamps a minute a hundred thousand last less than a day, whatever another series has'
+  - name: 'At 100 stamps a minute, 100,000 last less than a day, regardless of other series'
     interval: 1m
     input_series:
       - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '100000x500'}
@@ -53,10 +54,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', series: 'CPN', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'At the speed of the last 6 hours series CPN lasts 0.7 days.'
+              description: 'At the sales rate of the last 6 hours, series CPN sells out in 0.7 days.'
               runbook_url: 'runbooks/StampedeStockExhaustionSoon.md'
-              summary: 'Series CPN of c is about to be sold out'
-  - name: 'At 100 stamps a minute two millions last long'
+              summary: 'Series CPN of c is predicted to sell out within a day'
+  - name: 'At 100 stamps a minute, 2,000,000 fire no alert'
     interval: 1m
     input_series:
       - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '2000000x500'}
@@ -68,7 +69,7 @@ tests:
     alert_rule_test:
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
-  - name: 'Of a series that nobody buys nothing is low'
+  - name: 'A series without sales is never low on stock'
     interval: 1m
     input_series:
       - {series: 'stampede_stock_free_serials{cluster="c",job="stampede",instance="1",series="CPN"}', values: '10x500'}
@@ -80,7 +81,7 @@ tests:
     alert_rule_test:
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
-  - name: 'A node that starts again shows an older ledger for a minute: the speed is not that of a reset'
+  - name: 'A restarted node that briefly reports an older ledger is not read as a counter reset'
     interval: 1m
     input_series:
       - {series: 'stampede_serials_issued_total{cluster="c",job="stampede",instance="1",series="CPN"}', values: '0+100x300 1000 30200+100x100'}

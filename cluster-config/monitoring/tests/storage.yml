@@ -1,7 +1,8 @@
-# RocksDB and its disk. Run by `promtool test rules`.
+# RocksDB and disk alerts.
+# Run with `promtool test rules`.
 rule_files: [../rules.yml, ../alerts.yml]
 evaluation_interval: 1m
-# Without it the order is undefined, and alerts may look at what was recorded a turn before.
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
 group_eval_order:
   - stampede-cluster
   - stampede-nodes
@@ -17,7 +18,7 @@ group_eval_order:
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:
-  - name: 'The disk fills up; it is cleared again'
+  - name: 'The disk fills up, then space is freed'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_size_bytes{cluster="c",job="stampede",instance="1"}', values: '1000x600'}
@@ -29,11 +30,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '9% of the disk of the data directory is free.'
+              description: 'The file system of the data directory has 9% free space.'
               runbook_url: 'runbooks/StampedeDiskLow.md'
-              summary: 'The disk of 1 is nearly full'
+              summary: 'Disk of node 1 is almost full'
       - {eval_time: 40m, alertname: StampedeDiskLow, exp_alerts: []}
-  - name: 'Before the room on the disk was asked for, it is not low'
+  - name: 'A disk is not low before its free space is first read'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_size_bytes{cluster="c",job="stampede",instance="1"}', values: '0x30'}
@@ -41,7 +42,7 @@ tests:
     alert_rule_test:
       - {eval_time: 20m, alertname: StampedeDiskLow, exp_alerts: []}
       - {eval_time: 20m, alertname: StampedeDiskWillFill, exp_alerts: []}
-  - name: 'One disk is low for minutes, another for a moment: orders are taken'
+  - name: 'One disk is below the floor for minutes, another briefly: orders are still accepted'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_below_floor{cluster="c",job="stampede",instance="1"}', values: '0x10 1x20 0x30'}
@@ -55,12 +56,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '1 has less free than node.disk_floor (value 1): with most of the disks so, new orders are refused.'
+              description: 'Node 1 has less free space than node.disk_floor (value 1). New orders are rejected unless a majority of the voters is above the floor.'
               runbook_url: 'runbooks/StampedeDiskBelowFloor.md'
-              summary: 'The disk of 1 has less room than its floor'
+              summary: 'Free disk space on node 1 is below the floor'
       - {eval_time: 15m, alertname: StampedeNewOrdersRefused, exp_alerts: []}
       - {eval_time: 40m, alertname: StampedeDiskBelowFloor, exp_alerts: []}
-  - name: 'New orders are refused, at one node first and then at both; they are taken again'
+  - name: 'New orders are rejected on one node, then on both, then accepted again'
     interval: 1m
     input_series:
       - {series: 'stampede_admission_new_orders_refused{cluster="c",job="stampede",instance="1"}', values: '0x10 1x20 0x30'}
@@ -72,11 +73,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Fewer than a majority of the nodes answer and have more room than node.disk_floor (value 1).'
+              description: 'Fewer than a majority of the nodes are reachable and have more free space than node.disk_floor (value 1).'
               runbook_url: 'runbooks/StampedeNewOrdersRefused.md'
-              summary: 'c takes no new orders: too few disks have room'
+              summary: 'Cluster c is rejecting new orders: low disk space'
       - {eval_time: 40m, alertname: StampedeNewOrdersRefused, exp_alerts: []}
-  - name: 'A thousandth of the disk a minute lasts for less than a day; the same of an empty disk is no news'
+  - name: 'A disk that fills steadily is predicted to be full within a day'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_size_bytes{cluster="c",job="stampede",instance="1"}', values: '1000x600'}
@@ -88,10 +89,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'At the speed of the last 6 hours -600B are missing in 24 hours.'
+              description: 'At the rate of the last 6 hours, free space will be -600B in 24 hours.'
               runbook_url: 'runbooks/StampedeDiskWillFill.md'
-              summary: 'The disk of 1 will be full within a day'
-  - name: 'Half of the disk was written at once, and then nothing'
+              summary: 'Disk of node 1 is predicted to fill within a day'
+  - name: 'A one-off write of half the disk does not predict a full disk'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_disk_size_bytes{cluster="c",job="stampede",instance="1"}', values: '1000x600'}
@@ -99,7 +100,7 @@ tests:
     alert_rule_test:
       - {eval_time: 8h, alertname: StampedeDiskWillFill, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeDiskLow, exp_alerts: []}
-  - name: 'The ledger takes no writes for minutes; the log is stopped for a moment'
+  - name: 'A write stall of minutes on the ledger fires; a brief one on the log does not'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_write_stopped{cluster="c",job="stampede",instance="1",store="ledger"}', values: '0x10 1x20'}
@@ -111,10 +112,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede', store: 'ledger'}
             exp_annotations:
-              description: 'The ledger of 1 waits for flushes or compactions (value 1).'
+              description: 'Writes to the ledger store of 1 are blocked on flushes or compactions (value 1).'
               runbook_url: 'runbooks/StampedeWritesStopped.md'
-              summary: 'RocksDB takes no writes on 1'
-  - name: 'Writes are slowed down'
+              summary: 'RocksDB has stopped writes on node 1'
+  - name: 'Writes are throttled'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_delayed_write_rate_bytes{cluster="c",job="stampede",instance="1",store="ledger"}', values: '0x10 16777216x20'}
@@ -126,9 +127,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede', store: 'ledger'}
             exp_annotations:
-              description: 'The ledger of 1 is held to 16MiB a second: compaction does not keep up.'
+              description: 'Writes to the ledger store of 1 are limited to 16MiB per second because compaction is falling behind.'
               runbook_url: 'runbooks/StampedeWritesSlowedDown.md'
-              summary: 'RocksDB slows writes down on 1'
+              summary: 'RocksDB is throttling writes on node 1'
   - name: 'A compaction fails'
     interval: 1m
     input_series:
@@ -141,11 +142,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', instance: '1', cluster: 'c', job: 'stampede', store: 'ledger'}
             exp_annotations:
-              description: '1 of the ledger failed in 15 minutes: the disk is full or broken.'
+              description: '1 flushes or compactions of the ledger store failed in 15 minutes. The disk is full or faulty.'
               runbook_url: 'runbooks/StampedeStorageErrors.md'
-              summary: 'Flushes or compactions fail on 1'
+              summary: 'RocksDB background errors on node 1'
       - {eval_time: 45m, alertname: StampedeStorageErrors, exp_alerts: []}
-  - name: 'The disk stops answering; of a node that has just started nothing is said'
+  - name: 'The disk stops responding; a node that has just started does not fire'
     interval: 1m
     input_series:
       - {series: 'stampede_storage_asked_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '0+60x10 600x20'}
@@ -157,10 +158,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'The last answer is 6m 0s old: the disk does not answer.'
+              description: 'The statistics were last read 6m 0s ago. The disk is not responding.'
               runbook_url: 'runbooks/StampedeStorageSilent.md'
-              summary: 'The storage of 1 does not say how it does'
-  - name: 'Nine of ten descriptors are open at one node, half of them at another'
+              summary: 'Storage statistics of node 1 are stale'
+  - name: 'One node uses 90 % of its file descriptors, another 50 %'
     interval: 1m
     input_series:
       - {series: 'process_open_fds{cluster="c",job="stampede",instance="1"}', values: '90x30'}
@@ -174,6 +175,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: '90% of the descriptors that it may have are open.'
+              description: 'The node is using 90% of its file descriptor limit.'
               runbook_url: 'runbooks/StampedeDescriptorsLow.md'
-              summary: '1 is running out of file descriptors'
+              summary: 'Node 1 is running out of file descriptors'

@@ -1,5 +1,7 @@
-//! What `cluster-config/monitoring/` holds, read as far as the tests ask. Our own files have one shape, and what does not have it
-//! fails here; promtool reads them with its own parser.
+//! Readers for the files in `cluster-config/monitoring/`.
+//!
+//! They parse only what the tests need and panic on any layout other than ours. promtool checks the
+//! same files with its own parser.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +18,7 @@ pub fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Paths in a folder with an extension, in order.
+/// Returns the sorted paths in `folder` that have this extension.
 pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.retain(|path| path.extension().is_some_and(|found| found == extension));
@@ -34,8 +36,8 @@ pub fn promtool(arguments: &[&str], files: &[PathBuf]) -> Output {
     Command::new("promtool").env("GOGC", "400").args(arguments).args(files).output().unwrap()
 }
 
-/// What it said, if it is not content.
-pub fn assert_good(output: &Output) {
+/// Asserts that the command succeeded, and shows its output if it did not.
+pub fn assert_success(output: &Output) {
     assert!(output.status.success(), "{}", said(output));
 }
 
@@ -44,7 +46,7 @@ pub fn assert_good(output: &Output) {
 pub struct Rule {
     pub name: String,
     pub is_alert: bool,
-    /// By key, those of labels and annotations among them.
+    /// Fields by key, including labels and annotations.
     pub fields: BTreeMap<String, String>,
 }
 
@@ -57,12 +59,12 @@ impl Rule {
 pub fn rules(file: &str) -> Vec<Rule> {
     let text = read(&folder().join(file));
     let mut rules: Vec<Rule> = Vec::new();
-    // Of a value that goes on in deeper lines: its key and its own depth.
+    // Key and indentation of the block scalar that is being read.
     let mut open: Option<(String, usize)> = None;
     for line in text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.trim().is_empty()) {
         let depth = line.len() - line.trim_start().len();
-        if let Some((key, of)) = &open {
-            if depth > *of {
+        if let Some((key, key_depth)) = &open {
+            if depth > *key_depth {
                 let value = rules.last_mut().unwrap().fields.get_mut(key).unwrap();
                 value.push_str(line.trim());
                 value.push(' ');
@@ -94,14 +96,14 @@ pub fn groups(file: &str) -> Vec<String> {
     read(&folder().join(file)).lines().filter_map(|line| line.strip_prefix("  - name: ").map(ToOwned::to_owned)).collect()
 }
 
-/// A line of `metrics.md`.
+/// A row of `metrics.md`.
 #[derive(Debug)]
 pub struct Documented {
     pub kind: String,
     pub is_ledger: bool,
 }
 
-/// Of `metrics.md`, by name as it is asked for: a counter with its `_total`, a histogram without its endings.
+/// Returns the metrics in `metrics.md` by name: counters with `_total`, histograms without a suffix.
 pub fn documented() -> BTreeMap<String, Documented> {
     let text = read(&folder().join("metrics.md"));
     let rows = text.lines().filter_map(|line| line.strip_prefix("| `"));
@@ -116,11 +118,11 @@ pub fn documented() -> BTreeMap<String, Documented> {
     metrics
 }
 
-/// The metric that a series belongs to: of a histogram, without its ending.
+/// Returns the metric that a series belongs to, ignoring the suffix of a histogram series.
 pub fn metric_of<'a>(documented: &'a BTreeMap<String, Documented>, series: &str) -> Option<&'a Documented> {
     documented.get(series).filter(|metric| metric.kind != "histogram").or_else(|| {
-        let endings = ["_bucket", "_sum", "_count"];
-        let name = endings.iter().find_map(|ending| series.strip_suffix(ending))?;
+        let suffixes = ["_bucket", "_sum", "_count"];
+        let name = suffixes.iter().find_map(|suffix| series.strip_suffix(suffix))?;
         documented.get(name).filter(|metric| metric.kind == "histogram")
     })
 }

@@ -1,7 +1,9 @@
-//! `cluster-config/monitoring/`: rules, alerts with their tests and runbooks, and dashboards fit each other and the metrics that
-//! a node has (`metrics.md`, which a test of `operations::metrics` holds to the code).
+//! Consistency tests for `cluster-config/monitoring/`.
 //!
-//! Needs promtool, which Debian has in its package `prometheus` (`make prometheus`).
+//! The rules, alerts, alert tests, runbooks and dashboards must agree with each other and with
+//! `metrics.md`, which a test in `operations::metrics` checks against the code.
+//!
+//! Needs promtool, from Debian's `prometheus` package (`make prometheus`).
 
 mod files;
 mod pruning;
@@ -11,16 +13,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use files::{Rule, assert_good, documented, files, folder, groups, metric_of, promtool, read, rules, stem};
+use files::{Rule, assert_success, documented, files, folder, groups, metric_of, promtool, read, rules, stem};
 use serde_json::Value;
 
 use crate::support::has;
 
-/// Of Prometheus itself.
-const OF_PROMETHEUS: [&str; 2] = ["up", "ALERTS"];
-/// Of the drill tool, which serves it while it runs (chaos/README.md).
-const OF_DRILLS: [&str; 2] = ["stampede_drill_active", "stampede_drill_faults_total"];
-/// It proves the way of alerts: it fires while all is well, and has no value to tell.
+/// Series that Prometheus itself provides.
+const PROMETHEUS_SERIES: [&str; 2] = ["up", "ALERTS"];
+/// Series that the drill tool serves while it runs (`docs/monitoring.md`).
+const DRILL_SERIES: [&str; 2] = ["stampede_drill_active", "stampede_drill_faults_total"];
+/// The watchdog tests the alerting pipeline. It always fires and has no value to report.
 const WATCHDOG: &str = "StampedeWatchdog";
 
 fn alerts() -> Vec<Rule> {
@@ -38,24 +40,24 @@ fn assert_none(problems: &[String]) {
 }
 
 #[test]
-fn prometheus_takes_the_rules() {
+fn promtool_accepts_the_rules() {
     if has("promtool") {
-        assert_good(&promtool(&["check", "rules"], &[folder().join("rules.yml"), folder().join("alerts.yml")]));
+        assert_success(&promtool(&["check", "rules"], &[folder().join("rules.yml"), folder().join("alerts.yml")]));
     }
 }
 
 #[test]
-fn each_alert_fires_when_its_test_says_and_not_otherwise() {
+fn alert_unit_tests_pass() {
     if !has("promtool") {
         return;
     }
     std::thread::scope(|scope| {
         let running: Vec<_> = test_files().into_iter().map(|file| scope.spawn(move || pruning::test_rules(&file))).collect();
-        running.into_iter().for_each(|test| assert_good(&test.join().unwrap()));
+        running.into_iter().for_each(|test| assert_success(&test.join().unwrap()));
     });
 }
 
-/// `alertname` and whether something is expected, of every check.
+/// Returns the `alertname` of every check, and whether the check expects the alert to fire.
 fn checks(text: &str) -> Vec<(String, bool)> {
     let names = text.match_indices("alertname: ").map(|(at, key)| &text[at + key.len()..]);
     let check = |rest: &str| {
@@ -67,7 +69,7 @@ fn checks(text: &str) -> Vec<(String, bool)> {
 }
 
 #[test]
-fn each_alert_is_shown_to_fire_and_not_to_fire() {
+fn every_alert_has_a_firing_and_a_non_firing_test() {
     let checks: BTreeSet<(String, bool)> = test_files().iter().flat_map(|path| checks(&read(path))).collect();
     let mut problems = Vec::new();
     for alert in alerts() {
@@ -80,12 +82,12 @@ fn each_alert_is_shown_to_fire_and_not_to_fire() {
     }
     let known: BTreeSet<String> = alerts().into_iter().map(|alert| alert.name).collect();
     let unknown = checks.iter().filter(|(name, _)| !known.contains(name));
-    problems.extend(unknown.map(|(name, _)| format!("a test asks for {name}, which is no alert")));
+    problems.extend(unknown.map(|(name, _)| format!("a test refers to the unknown alert {name}")));
     assert_none(&problems);
 }
 
 #[test]
-fn alerts_are_evaluated_after_what_they_read_in_every_test() {
+fn every_test_evaluates_recording_rules_before_alerts() {
     let order: Vec<String> = [groups("rules.yml"), groups("alerts.yml")].concat();
     let listed: String = order.iter().map(|group| format!("  - {group}\n")).collect();
     for path in test_files() {
@@ -94,7 +96,7 @@ fn alerts_are_evaluated_after_what_they_read_in_every_test() {
 }
 
 #[test]
-fn each_alert_says_what_it_is_how_bad_and_what_to_do() {
+fn every_alert_has_a_severity_summary_description_and_runbook_url() {
     let mut problems = Vec::new();
     for alert in alerts() {
         let severity = alert.field("severity");
@@ -103,7 +105,7 @@ fn each_alert_says_what_it_is_how_bad_and_what_to_do() {
             problems.push(format!("{} has severity {severity}", alert.name));
         }
         if alert.name != WATCHDOG && !alert.field("description").contains("$value") {
-            problems.push(format!("the description of {} tells no value", alert.name));
+            problems.push(format!("the description of {} does not include $value", alert.name));
         }
         assert!(!alert.field("summary").is_empty(), "{}", alert.name);
         if alert.field("runbook_url") != format!("runbooks/{}.md", alert.name) {
@@ -114,7 +116,7 @@ fn each_alert_says_what_it_is_how_bad_and_what_to_do() {
 }
 
 #[test]
-fn each_alert_has_a_runbook_with_every_part_and_there_is_no_other() {
+fn runbooks_match_alerts_and_have_all_sections() {
     let runbooks = files(&folder().join("runbooks"), "md");
     let named: BTreeSet<String> = runbooks.iter().map(|path| stem(path)).collect();
     let alerts: BTreeSet<String> = alerts().into_iter().map(|alert| alert.name).collect();
@@ -127,11 +129,11 @@ fn each_alert_has_a_runbook_with_every_part_and_there_is_no_other() {
         assert_eq!(headings, expected);
         let other = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| word.starts_with("Stampede"));
         let unknown: Vec<&str> = other.filter(|word| !alerts.contains(*word)).collect();
-        assert_eq!(unknown, Vec::<&str>::new(), "{} names alerts that are none", path.display());
+        assert_eq!(unknown, Vec::<&str>::new(), "{} names unknown alerts", path.display());
     }
 }
 
-/// Every `stampede …` of a runbook, up to what is an option or a value.
+/// Returns every `stampede …` command in a runbook, up to its first option or value.
 fn commands(text: &str) -> BTreeSet<Vec<String>> {
     let starts = text.match_indices("stampede ").filter(|(at, _)| text[..*at].ends_with(['`', '\n']));
     let words = |rest: &str| -> Vec<String> {
@@ -144,7 +146,7 @@ fn commands(text: &str) -> BTreeSet<Vec<String>> {
 }
 
 #[test]
-fn the_commands_of_runbooks_exist() {
+fn runbook_commands_exist() {
     let all: BTreeSet<Vec<String>> =
         files(&folder().join("runbooks"), "md").iter().flat_map(|path| commands(&read(path))).collect();
     assert!(all.contains(["check", "invariants"].map(ToOwned::to_owned).as_slice()), "{all:?}");
@@ -152,23 +154,23 @@ fn the_commands_of_runbooks_exist() {
         let output = Command::new(env!("CARGO_BIN_EXE_stampede")).args(&command).arg("--help").output().unwrap();
         assert!(output.status.success(), "stampede {}: {}", command.join(" "), String::from_utf8_lossy(&output.stderr));
         let usage = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(!usage.contains("<COMMAND>"), "stampede {} lacks a command", command.join(" "));
+        assert!(!usage.contains("<COMMAND>"), "stampede {} lacks a subcommand", command.join(" "));
     }
 }
 
-/// Every query of a dashboard with where it stands: panels, rows' panels, variables and annotations.
+/// Returns the location and text of every query in a dashboard's panels, annotations and variables.
 fn dashboard_queries(path: &Path) -> Vec<(String, String)> {
     let board: Value = serde_json::from_str(&read(path)).unwrap();
     let mut found = Vec::new();
     for panel in board["panels"].as_array().unwrap() {
-        let place = format!("{}: {}", stem(path), panel["title"].as_str().unwrap());
+        let location = format!("{}: {}", stem(path), panel["title"].as_str().unwrap());
         for target in panel["targets"].as_array().into_iter().flatten() {
-            found.push((place.clone(), target["expr"].as_str().unwrap().to_owned()));
+            found.push((location.clone(), target["expr"].as_str().unwrap().to_owned()));
         }
     }
     for annotation in board["annotations"]["list"].as_array().unwrap() {
-        let place = format!("{}: annotation {}", stem(path), annotation["name"].as_str().unwrap());
-        found.push((place, annotation["expr"].as_str().unwrap().to_owned()));
+        let location = format!("{}: annotation {}", stem(path), annotation["name"].as_str().unwrap());
+        found.push((location, annotation["expr"].as_str().unwrap().to_owned()));
     }
     for variable in board["templating"]["list"].as_array().unwrap() {
         if let Some(query) = variable["query"]["query"].as_str() {
@@ -183,23 +185,23 @@ fn all_dashboard_queries() -> Vec<(String, String)> {
     files(&folder().join("dashboards"), "json").iter().flat_map(|path| dashboard_queries(path)).collect()
 }
 
-/// Every query there is, with where it stands.
+/// Returns the location and text of every query in the rules, alerts and dashboards.
 fn all_queries() -> Vec<(String, String)> {
-    let of_rules = rules("rules.yml").into_iter().chain(alerts());
-    let of_rules = of_rules.map(|rule| (rule.name.clone(), rule.field("expr").to_owned()));
-    of_rules.chain(all_dashboard_queries()).collect()
+    let from_rules = rules("rules.yml").into_iter().chain(alerts());
+    let from_rules = from_rules.map(|rule| (rule.name.clone(), rule.field("expr").to_owned()));
+    from_rules.chain(all_dashboard_queries()).collect()
 }
 
 #[test]
-fn every_series_that_is_asked_for_is_recorded_or_documented() {
+fn every_queried_series_is_recorded_or_documented() {
     let documented = documented();
     let recorded: BTreeSet<String> = rules("rules.yml").into_iter().map(|rule| rule.name).collect();
     let mut problems = Vec::new();
-    for (place, query) in all_queries() {
+    for (location, query) in all_queries() {
         for series in queries::series(&query) {
-            let is_other = OF_PROMETHEUS.contains(&series.as_str()) || OF_DRILLS.contains(&series.as_str());
+            let is_other = PROMETHEUS_SERIES.contains(&series.as_str()) || DRILL_SERIES.contains(&series.as_str());
             if !is_other && !recorded.contains(&series) && metric_of(&documented, &series).is_none() {
-                problems.push(format!("{place}: {series} is not in metrics.md and not recorded"));
+                problems.push(format!("{location}: {series} is not in metrics.md and not recorded"));
             }
         }
     }
@@ -207,30 +209,31 @@ fn every_series_that_is_asked_for_is_recorded_or_documented() {
 }
 
 #[test]
-fn the_series_of_the_tests_are_those_that_nodes_have() {
+fn test_input_series_are_documented() {
     let documented = documented();
     for path in test_files() {
         let text = read(&path);
         for (at, key) in text.match_indices("{series: '") {
             let name = text[at + key.len()..].split('{').next().unwrap();
-            let is_known = OF_PROMETHEUS.contains(&name) || metric_of(&documented, name).is_some();
+            let is_known = PROMETHEUS_SERIES.contains(&name) || metric_of(&documented, name).is_some();
             assert!(is_known, "{}: {name} is not in metrics.md", path.display());
         }
     }
 }
 
-/// They are equal on all nodes: a sum counts each once for every node, and a rate takes a node that replays for a reset.
+/// Ledger series are equal on all nodes. `sum` would count them once per node, and `rate` would
+/// mistake a node that replays its log for a counter reset.
 #[test]
-fn series_of_the_ledger_are_read_with_max_and_never_added_up() {
+fn ledger_series_are_aggregated_with_max_and_never_summed() {
     let documented = documented();
     let mut problems = Vec::new();
-    for (place, query) in all_queries() {
+    for (location, query) in all_queries() {
         let ledgers =
             queries::series(&query).into_iter().filter(|series| metric_of(&documented, series).is_some_and(|m| m.is_ledger));
         for series in ledgers {
             let is_good = query.contains("max ") && !query.contains("sum ") && !query.contains("rate(");
             if !is_good {
-                problems.push(format!("{place}: {series} is of the ledger: {query}"));
+                problems.push(format!("{location}: ledger series {series} needs max, without sum or rate: {query}"));
             }
         }
     }
@@ -238,10 +241,10 @@ fn series_of_the_ledger_are_read_with_max_and_never_added_up() {
 }
 
 #[test]
-fn names_of_recorded_series_say_their_level_and_are_used_once() {
+fn recording_rule_names_follow_the_convention_and_are_unique() {
     let mut seen = BTreeMap::new();
     for rule in rules("rules.yml") {
-        assert!(!rule.is_alert, "{} belongs into alerts.yml", rule.name);
+        assert!(!rule.is_alert, "{} belongs in alerts.yml", rule.name);
         let parts: Vec<&str> = rule.name.split(':').collect();
         let is_good = matches!(parts[..], ["cluster" | "instance", metric, _] if metric.starts_with("stampede_"));
         assert!(is_good, "{} is not level:metric:operation", rule.name);
@@ -250,7 +253,7 @@ fn names_of_recorded_series_say_their_level_and_are_used_once() {
 }
 
 #[test]
-fn prometheus_takes_every_query_of_the_dashboards() {
+fn promtool_accepts_every_dashboard_query() {
     if !has("promtool") {
         return;
     }
@@ -261,11 +264,11 @@ fn prometheus_takes_every_query_of_the_dashboards() {
     }
     let file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    assert_good(&promtool(&["check", "rules"], &[file.path().to_owned()]));
+    assert_success(&promtool(&["check", "rules"], &[file.path().to_owned()]));
 }
 
 #[test]
-fn dashboards_can_be_told_which_prometheus_cluster_and_nodes() {
+fn dashboards_have_datasource_cluster_and_instance_variables() {
     for path in files(&folder().join("dashboards"), "json") {
         let board: Value = serde_json::from_str(&read(&path)).unwrap();
         assert_eq!(board["uid"], stem(&path).as_str());

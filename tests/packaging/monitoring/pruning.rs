@@ -51,7 +51,7 @@ fn prune(files: &mut [Value], test: &str) {
 }
 
 #[test]
-fn a_test_keeps_the_rules_that_it_depends_on_however_indirectly() {
+fn pruning_keeps_transitive_dependencies() {
     let kept = |test: &str| {
         let mut files = [serde_json::json!({"groups": [{"rules": [
             {"record": "low:sum", "expr": "sum(up)"},

@@ -1,12 +1,12 @@
-//! Which series a query of PromQL asks for.
+//! Extracts series names from a PromQL query.
 
-/// Words that are followed by a list of labels, which are no series.
+/// Keywords that are followed by a list of labels.
 const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
-/// Words that are neither a series nor followed by a bracket in every place.
-const WORDS: [&str; 14] =
+/// Keywords and aggregation operators, which are not always followed by a parenthesis.
+const KEYWORDS: [&str; 14] =
     ["and", "or", "unless", "bool", "offset", "sum", "min", "max", "avg", "count", "count_values", "topk", "inf", "nan"];
 
-/// Names of the series, in order, each time that it is asked for.
+/// Returns the name of every series that the query selects, in order and with repeats.
 pub fn series(query: &str) -> Vec<String> {
     let bytes = query.as_bytes();
     let mut found = Vec::new();
@@ -22,12 +22,12 @@ pub fn series(query: &str) -> Vec<String> {
                 label_list_next = false;
             }
             b'0'..=b'9' | b'.' => at = end_of(bytes, at, |byte| byte.is_ascii_alphanumeric() || byte == b'.'),
-            byte if is_of_a_name(byte) => {
-                let end = end_of(bytes, at, is_of_a_name);
+            byte if is_name_byte(byte) => {
+                let end = end_of(bytes, at, is_name_byte);
                 let word = &query[at..end];
                 let is_call = query[end..].starts_with('(');
                 label_list_next = BEFORE_LABELS.contains(&word);
-                if !label_list_next && !is_call && !WORDS.contains(&word) {
+                if !label_list_next && !is_call && !KEYWORDS.contains(&word) {
                     found.push(word.to_owned());
                 }
                 at = end;
@@ -38,7 +38,7 @@ pub fn series(query: &str) -> Vec<String> {
     found
 }
 
-fn is_of_a_name(byte: u8) -> bool {
+fn is_name_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || byte == b':'
 }
 
@@ -46,7 +46,7 @@ fn end_of(bytes: &[u8], from: usize, belongs: impl Fn(u8) -> bool) -> usize {
     bytes[from..].iter().position(|byte| !belongs(*byte)).map_or(bytes.len(), |length| from + length)
 }
 
-/// After the closing bracket; strings within may hold one.
+/// Returns the position after the closing bracket, skipping brackets inside strings.
 fn after(bytes: &[u8], from: usize, closing: u8) -> usize {
     let mut at = from + 1;
     while bytes[at] != closing {
@@ -64,7 +64,7 @@ fn after_string(bytes: &[u8], from: usize, quote: u8) -> usize {
 }
 
 #[test]
-fn labels_functions_and_words_are_no_series() {
+fn labels_functions_and_keywords_are_not_series() {
     let table: [(&str, &[&str]); 6] = [
         ("max without (instance, pod) (stampede_orders)", &["stampede_orders"]),
         (r#"histogram_quantile(0.99, sum by (le) (rate(a_bucket{x=~"b}c",le="5"}[5m])))"#, &["a_bucket"]),
