@@ -1,4 +1,4 @@
-//! The files of `cluster-config/` are good, and fit each other.
+//! Tests that the files in `cluster-config/` are valid and consistent with each other.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -42,13 +42,13 @@ fn the_published_key_is_a_key_and_says_that_it_is_none() {
 
 #[test]
 fn every_exit_code_is_documented() {
-    let readme = std::fs::read_to_string(folder().join("README.md")).unwrap();
+    let page = std::fs::read_to_string(folder().join("../docs/cli.md")).unwrap();
     for code in Code::ALL {
-        assert!(readme.contains(&format!("\n| {} | ", code.number())), "{code:?}");
+        assert!(page.contains(&format!("\n| {} | ", code.number())), "{code:?}");
     }
 }
 
-/// Set to write the file anew.
+/// Set this variable to regenerate the file.
 const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
 
 #[test]
