@@ -1,18 +1,20 @@
-# Three nodes, Prometheus with the rules and alerts, and Grafana with the dashboards, on one machine. README.md says how to start it.
+# Three nodes, Prometheus with the rules and alerts, and Grafana with the dashboards, on one
+# machine. See docs/deploy.md.
 #
-# `make image` makes the image of the nodes. What is published is published on loopback alone: nothing here is encrypted.
-# The containers run as users of their own: the mounted folders, and the files that they read there, must be world-readable.
+# `make image` builds the nodes' image. Ports are published on loopback only, because nothing is
+# encrypted. The containers run as their own users, so the mounted folders and files must be
+# world-readable.
 x-node: &node
   image: ${STAMPEDE_IMAGE:-stampede}
   command: [node, --config, /etc/stampede/containers/cluster.toml]
   restart: unless-stopped
-  # More than node.shutdown_timeout.
+  # Longer than node.shutdown_timeout.
   stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:
-    # Of this node: it hears a leader, and has what it needs. Others are not asked.
+    # Checks this node only: it is in contact with a leader and is ready.
     test: [CMD, stampede, health, --allow-degraded, --timeout, 3s]
     interval: 10s
     timeout: 5s
@@ -45,7 +47,7 @@ services:
   grafana:
     image: ${GRAFANA_IMAGE:-grafana/grafana:12.0.0}
     restart: unless-stopped
-    # Whoever reaches the port may look, and change nothing.
+    # Anonymous users have read-only access.
     environment: {GF_AUTH_ANONYMOUS_ENABLED: "true", GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer}
     ports: ["127.0.0.1:3000:3000"]
     volumes: ["./containers/grafana:/etc/grafana/provisioning:ro", "./monitoring/dashboards:/var/lib/grafana/dashboards:ro"]

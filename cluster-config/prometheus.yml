@@ -1,4 +1,5 @@
-# Scrapes the three nodes of this folder: prometheus --config.file=cluster-config/prometheus.yml
+# Scrapes the three nodes configured in this folder:
+# prometheus --config.file=cluster-config/prometheus.yml
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -8,14 +9,14 @@ rule_files:
   - monitoring/alerts.yml
 
 scrape_configs:
-  # The rules ask for this job, and tell clusters apart by the label `cluster`.
+  # The rules select this job name, and distinguish clusters by the `cluster` label.
   - job_name: stampede
     static_configs:
       - targets: ["127.0.0.1:9464", "127.0.0.1:9465", "127.0.0.1:9466"]
         labels:
           cluster: stampede-dev
 
-  # Is there while a drill runs with --metrics 127.0.0.1:9470: its faults are marked on the dashboards.
+  # Up only while a drill runs with --metrics 127.0.0.1:9470. The dashboards mark its faults.
   - job_name: stampede-drill
     static_configs:
       - targets: ["127.0.0.1:9470"]

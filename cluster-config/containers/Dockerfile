@@ -1,12 +1,12 @@
-# The program and the libraries that it needs, as they are on the machine that built it: no shell, no package manager, and no image
-# of anybody else's. image.sh makes what is copied here; `make image` calls it.
+# The program and its shared libraries, copied from the build machine. There is no base image, shell
+# or package manager. image.sh, which `make image` calls, prepares the files.
 FROM scratch
 COPY root/ /
-# Whoever mounts nothing here loses the node's data with the container.
+# Mount a volume here, or the node's data is lost with the container.
 COPY --chown=65532:65532 data/ /var/lib/stampede/
 VOLUME /var/lib/stampede
 USER 65532:65532
 EXPOSE 7700 7701 7702 7703 9464
-# stampede.service says why.
+# Delays returning free memory to the system; ../systemd/stampede.service gives the reason.
 ENV MIMALLOC_PURGE_DELAY=60000
 ENTRYPOINT ["/usr/bin/stampede"]

@@ -8,7 +8,7 @@ rule_files:
   - monitoring/alerts.yml
 
 scrape_configs:
-  # The rules ask for this job, and tell clusters apart by the label `cluster`.
+  # The rules select this job name, and distinguish clusters by the `cluster` label.
   - job_name: stampede
     static_configs:
       - targets: ["node-1:9464", "node-2:9464", "node-3:9464"]
