@@ -1,0 +1,28 @@
+//! Drain state of this node and, as last reported, of its peers.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+#[derive(Debug, Default)]
+pub(crate) struct Draining {
+    /// Until the operator takes it back, or the process ends.
+    pub(crate) is_drained: AtomicBool,
+    pub(crate) is_stopping: AtomicBool,
+    /// What each said with its last answer.
+    peers: Mutex<BTreeMap<u64, bool>>,
+}
+
+impl Draining {
+    pub(crate) fn own(&self) -> bool {
+        self.is_drained.load(Ordering::Relaxed) || self.is_stopping.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn heard(&self, peer: u64, is_draining: bool) {
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, is_draining);
+    }
+
+    pub(crate) fn peer(&self, peer: u64) -> bool {
+        self.peers.lock().unwrap_or_else(PoisonError::into_inner).get(&peer) == Some(&true)
+    }
+}

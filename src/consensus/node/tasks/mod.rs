@@ -1,0 +1,6 @@
+//! Background tasks of a node: order expiry, and the monitors of its disk and its state digest.
+
+pub(crate) mod disk_floor;
+pub(crate) mod disk_stall;
+pub(crate) mod divergence;
+pub(crate) mod expiry;

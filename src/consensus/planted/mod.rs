@@ -1,0 +1,5 @@
+//! Planted bugs that need code of their own in the consensus layer; see [`crate::planted`].
+
+pub(super) mod early_reply;
+pub(super) mod local_refund;
+pub(super) mod unfenced_block;

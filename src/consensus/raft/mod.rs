@@ -1,0 +1,7 @@
+//! Adapters that implement the openraft traits over our log, ledger and peer links.
+
+pub(super) mod config;
+pub(super) mod first_failure;
+pub(super) mod log_store;
+pub(super) mod network;
+pub(super) mod state_machine;
