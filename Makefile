@@ -117,8 +117,8 @@ bench: build ## Measure orders/s, failover and drill figures on this machine (BE
 planted-bugs: planted ## Show that the drill finds every planted bug, and nothing in clean runs
 	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED)
 
-kill-matrix: planted ## Find every planted bug three times, and write the table of it into chaos/README.md
-	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table chaos/README.md
+kill-matrix: planted ## Find every planted bug three times, and write the table of it into docs/drills/validation.md
+	$(BIN)/stampede-chaos planted-bugs --planted-binary $(PLANTED) --finds 3 --clean-runs 0 --table docs/drills/validation.md
 
 simulated-bugs: setup ## Show that simulation finds every planted bug that it can meet
 	@for bug in $(SIMULATED_BUGS); do \
