@@ -15,6 +15,7 @@
 #[cfg(all(not(debug_assertions), any(feature = "drill-controls", feature = "planted-bugs")))]
 compile_error!("planted bugs and drill controls are for drills; a release cannot contain them");
 
+mod aliases;
 pub mod clock;
 pub mod consensus;
 pub mod counters;

@@ -19,11 +19,11 @@ use crate::proto::v1;
 use crate::proto::v1::command_result::Result as Answer;
 use crate::proto::v1::issuance_service_server::IssuanceService;
 use crate::storage::codec::corrupt;
-use crate::transport::calls::{Call, CallMetrics};
-use crate::transport::edge::{CodeRoom, Edge};
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::{CodeRoom, Edge};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::{deadline, validate, wire};
+use crate::transport::metrics::{Call, CallMetrics};
+use crate::transport::wire::{self, deadline, validate};
 
 /// A printed code begins with its series.
 const SERIES_CHARS: usize = 3;

@@ -11,38 +11,24 @@
 //! Not here: TLS and roles (they come with the transport security), the HTTP port of metrics and probes (`operations`).
 
 pub mod admin;
-mod bodies;
-pub mod calls;
-pub mod deadline;
-#[cfg(feature = "drill-controls")]
-mod drill;
-pub mod edge;
+mod admission;
+mod connection;
 pub mod errors;
-mod events;
-mod exports;
-mod gate;
 pub mod gateways;
-mod history;
-mod http2;
-mod incoming;
+pub mod handler;
 pub mod issuance;
 pub mod ledger_node;
-pub mod lists;
-mod long_answers;
-pub mod members;
-mod order_limit;
+pub mod metrics;
+pub mod peer_service;
 pub mod peers;
-pub mod read_threads;
-mod room;
 pub mod server;
-mod status;
-pub mod support;
-mod unread;
-pub mod validate;
 pub mod wire;
 
-pub use calls::CallMetrics;
-pub use edge::{Edge, OnStorageError};
+pub use handler::{Edge, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
+pub use metrics::CallMetrics;
 pub use peers::{ClusterIdentity, GrpcPeers};
 pub use server::{ServeError, Signals, serve_admin, serve_client, serve_peers};
+
+#[doc(hidden)]
+pub use crate::aliases::transport::*;

@@ -25,16 +25,17 @@ use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
 use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
 use crate::transport::admin::Admin;
-use crate::transport::calls::CallMetrics;
-use crate::transport::edge::{Edge, OnStorageError};
-use crate::transport::gate::{self, Door, Gate};
-use crate::transport::http2;
-use crate::transport::incoming::{all_connections, connections};
+use crate::transport::admin::support::LooksInside;
+use crate::transport::admission::load_shed::{self, Door, Gate};
+use crate::transport::connection::http2;
+use crate::transport::connection::listener::{all_connections, connections};
+use crate::transport::connection::shutdown::stopped;
+use crate::transport::handler::{Edge, OnStorageError};
 use crate::transport::issuance::Issuance;
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
+use crate::transport::metrics::CallMetrics;
+use crate::transport::peer_service::Peers;
 use crate::transport::peers::ClusterIdentity;
-use crate::transport::peers::server::Peers;
-use crate::transport::support::LooksInside;
 
 const ISSUANCE: &str = "stampede.v1.IssuanceService";
 const ADMIN: &str = "stampede.admin.v1.AdminService";
@@ -96,7 +97,7 @@ pub async fn serve_client<N: LedgerNode>(
     let (health, others) = health_and_reflection(proto::CLIENT_DESCRIPTORS)?;
     let others = others.prepare();
     let answer = move |request: Request<Incoming>| {
-        if request.uri().path().starts_with(gate::SERVICE) {
+        if request.uri().path().starts_with(load_shed::SERVICE) {
             return gate.call(request);
         }
         Ok(others.clone().call(request).boxed())
@@ -121,7 +122,7 @@ pub async fn serve_admin(
     let (health, others) = health_and_reflection(proto::OPERATOR_DESCRIPTORS)?;
     let routes = others.add_service(service).add_service(members).add_service(support);
     #[cfg(feature = "drill-controls")]
-    let routes = routes.add_service(super::drill::service());
+    let routes = routes.add_service(super::admin::drill::service());
     let served = serve(listener, public_settings().add_routes(routes), signals.stop.clone());
     reporting(health, ADMIN, &signals, served).await
 }
@@ -160,14 +161,6 @@ fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, 
 
 async fn serve(listener: TcpListener, router: Router, stop: watch::Receiver<bool>) -> Result<(), ServeError> {
     Ok(router.serve_with_incoming_shutdown(all_connections(listener), stopped(stop)).await?)
-}
-
-/// Completes when the port is to close.
-pub(super) async fn stopped(mut stop: watch::Receiver<bool>) {
-    // A sender that is gone closes nothing.
-    if stop.wait_for(|stop| *stop).await.is_err() {
-        std::future::pending::<()>().await;
-    }
 }
 
 /// Tells the health of `service` until it is to stop: whoever watches it would keep the port open.

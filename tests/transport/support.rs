@@ -11,10 +11,10 @@ use stampede::proto::storage::MemberNode;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::{DataDir, StorageError};
 use stampede::transport::admin::Admin;
+use stampede::transport::admin::support::LooksInside;
 use stampede::transport::gateways::http::serve_webhooks;
 use stampede::transport::gateways::{Gateways, NoticeMetrics, Secret, Secrets};
 use stampede::transport::peers::Dial;
-use stampede::transport::support::LooksInside;
 use stampede::transport::{
     CallMetrics, ClusterIdentity, ClusterNode, Edge, GrpcPeers, OnStorageError, Signals, serve_admin, serve_client, serve_peers,
 };

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::page::{Label, Page};
 use crate::transport::CallMetrics;
-use crate::transport::calls::MethodCalls;
+use crate::transport::metrics::MethodCalls;
 
 pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     let all = calls.all();

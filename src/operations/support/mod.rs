@@ -16,7 +16,7 @@ use super::telemetry::LogControl;
 use crate::proto::admin;
 use crate::storage::{DataDir, RocksLog};
 use crate::transport::ClusterNode;
-use crate::transport::support::LooksInside;
+use crate::transport::admin::support::LooksInside;
 
 /// A running node, from within.
 pub struct Inside {

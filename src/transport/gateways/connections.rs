@@ -32,8 +32,8 @@ use tonic::codegen::Service as _;
 
 use super::NoticeMetrics;
 use crate::limits;
-use crate::transport::incoming::accept;
-use crate::transport::server::stopped;
+use crate::transport::connection::listener::accept;
+use crate::transport::connection::shutdown::stopped;
 
 /// How many there may be, and how long they may take.
 #[derive(Debug, Clone, Copy)]

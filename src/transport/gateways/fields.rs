@@ -10,6 +10,7 @@ use sha2::{Digest, Sha256};
 use super::{Rejected, Source, malformed};
 use crate::domain::serial_code::SerialKey;
 use crate::domain::{Command, Gateway, OrderId, PaymentId, PaymentName, Rupiah};
+use crate::transport::wire::validate;
 
 /// A text and what the gateway calls it.
 #[derive(Debug, Clone, Copy)]
@@ -50,7 +51,7 @@ impl ForeignIds {
     /// again.
     #[must_use]
     pub fn may_include(order: OrderId) -> bool {
-        uuid::Uuid::from_bytes(*order.as_bytes()).get_version_num() == 8
+        validate::is_reserved_order_id(order)
     }
 
     /// A UUIDv8.

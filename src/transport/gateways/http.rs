@@ -41,9 +41,9 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::answer::Answer;
 use super::midtrans::{Charge, Now};
 use super::midtrans_status::MidtransStatus;
+use super::response::Answer;
 use super::{
     About, ForeignIds, Gateways, Notice, NoticeMetrics, OTHER_GATEWAY, Outcome, Rejected, Secrets, Source, Told, connections,
     midtrans, xendit,
@@ -53,10 +53,10 @@ use crate::consensus::admission::Class;
 use crate::domain::{self, Command, LedgerView};
 use crate::limits;
 use crate::planted;
-use crate::transport::edge::Edge;
+use crate::transport::admission::concurrency_limit::Kind;
 use crate::transport::errors::{Effect, Failure, Reason};
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::room::Kind;
 use crate::transport::wire;
 
 struct Port<N> {
@@ -328,7 +328,7 @@ mod tests {
         let command = v1::Command { command: Some(v1::command::Command::PlaceOrder(order.clone())) };
         let batch = || v1::SubmitBatchRequest { batch_id: 1, commands: vec![command.clone(); 2] };
         let is_overloaded = |answer: &v1::SubmitBatchResponse| format!("{answer:?}").contains("OVERLOADED");
-        let alone = edge.submit(vec![crate::transport::validate::place_order(&order).unwrap()], LONG).await;
+        let alone = edge.submit(vec![wire::validate::place_order(&order).unwrap()], LONG).await;
         [
             alone.is_err_and(|failure| failure.reason == Reason::Overloaded),
             is_overloaded(&edge.submit_batch(batch(), None, LONG).await),

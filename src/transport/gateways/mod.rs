@@ -9,12 +9,12 @@
 //!
 //! Not here: payouts.
 
-mod answer;
 mod connections;
 mod fields;
 pub mod http;
 pub mod midtrans;
 mod midtrans_status;
+mod response;
 pub mod xendit;
 
 use std::fmt;

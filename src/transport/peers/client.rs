@@ -22,8 +22,8 @@ use tonic::{Code, ConnectError, Request, Response, Status, Streaming};
 use tonic_types::StatusExt;
 
 use super::ClusterIdentity;
-use super::figures::{PeerCalls, PeerFigures};
 use super::identity::Cluster;
+use super::metrics::{PeerCalls, PeerFigures};
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
 use crate::proto::raft::peer_service_client::PeerServiceClient;
@@ -114,7 +114,7 @@ impl GrpcPeerLink {
     }
 
     /// Presents a token, before this node has an identity.
-    pub(super) async fn admit(
+    pub(crate) async fn admit(
         address: &str,
         request: crate::proto::raft::AdmitRequest,
         within: Duration,

@@ -142,7 +142,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
-    pub(super) fn tell(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
+    pub(crate) fn tell(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
         let caller = Caller::of(metadata);
         let ours = self.data.identity();
         let admitted = is_another(&caller, &ours).and_then(|()| is_for(&caller, &ours)).and_then(|()| self.is_member(&caller));
@@ -165,7 +165,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// `OTHER_CLUSTER`, naming both, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
-    pub(super) fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
+    pub(crate) fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
         let caller = Caller::of(metadata);
         let ours = self.data.identity();
         check(&caller, &ours)
@@ -178,7 +178,7 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// As of [`Self::admit`]; what `stop_for` makes of an identity that cannot be saved.
-    pub(super) async fn join(
+    pub(crate) async fn join(
         &self,
         metadata: &MetadataMap,
         stop_for: impl FnOnce(StorageError) -> Failure,

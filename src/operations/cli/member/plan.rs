@@ -50,7 +50,7 @@ impl FromStr for NodeOrAddress {
         match text.parse::<u64>() {
             Ok(0) => Err("node ids are from 1".to_owned()),
             Ok(id) => Ok(Self::Node(id)),
-            Err(_) if crate::transport::validate::is_host_port(text) => Ok(Self::PeerAddress(text.to_owned())),
+            Err(_) if crate::transport::wire::validate::is_host_port(text) => Ok(Self::PeerAddress(text.to_owned())),
             Err(_) => Err("a node's id, or host:port of its peer listener".to_owned()),
         }
     }

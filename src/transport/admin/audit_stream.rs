@@ -15,9 +15,9 @@ use crate::proto::admin;
 use crate::storage::audit::{AuditName, AuditRecord};
 use crate::storage::codec::decode_audit_record;
 use crate::storage::{LedgerStore, RocksView, StorageError};
-use crate::transport::edge::Edge;
+use crate::transport::admin::events::events;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::events::events;
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
@@ -25,7 +25,7 @@ use crate::transport::wire;
 ///
 /// # Errors
 /// `POSITION_AHEAD`: `from` is behind it. As any linearizable read.
-pub(super) async fn end_of_history(edge: &Edge<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
+pub(crate) async fn end_of_history(edge: &Edge<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
     let end = |view: &RocksView| Ok(view.index().map_or(0, |applied| applied + 1));
     let (_, end) = edge.read(Consistency::Linearizable, within, end).await?;
     if from <= end {
@@ -39,7 +39,7 @@ pub(super) async fn end_of_history(edge: &Edge<ClusterNode>, from: u64, within: 
 ///
 /// # Errors
 /// `POSITION_GONE`.
-pub(super) async fn same_history(edge: &Edge<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
+pub(crate) async fn same_history(edge: &Edge<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
     let Some(before) = from.checked_sub(1).filter(|_| !after.is_empty()) else { return Ok(()) };
     let view = edge.node().ledger().view();
     let page = look_up(edge, move || view.audit_page(before)).await?;
@@ -51,7 +51,7 @@ pub(super) async fn same_history(edge: &Edge<ClusterNode>, from: u64, after: &[u
 }
 
 /// The records from `from` on and before `end`.
-pub(super) fn export(
+pub(crate) fn export(
     edge: Edge<ClusterNode>,
     from: u64,
     end: u64,
@@ -75,7 +75,7 @@ pub(super) fn export(
 }
 
 /// What happens from `from` on, until the node stops.
-pub(super) fn watch(
+pub(crate) fn watch(
     edge: Edge<ClusterNode>,
     from: u64,
     stop: watch::Receiver<bool>,

@@ -8,7 +8,7 @@ use crate::transport::wire;
 
 /// Empty for an entry that changed nothing.
 #[must_use]
-pub(super) fn events(record: &AuditRecord) -> Vec<admin::LedgerEvent> {
+pub(crate) fn events(record: &AuditRecord) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
         of_command(audited).into_iter().map(event)

@@ -29,20 +29,20 @@ use tonic::{Code, Status};
 use crate::consensus::admission::Class;
 use crate::consensus::{RetryReason, SubmitError};
 use crate::limits;
-use crate::transport::bodies::{Bounded, has_come};
-use crate::transport::calls::{CallMetrics, MethodCalls};
-use crate::transport::deadline;
+use crate::transport::admission::body_limit::{Bounded, has_come};
+use crate::transport::admission::concurrency_limit::{KINDS, Kind, Room, UnderWay};
+use crate::transport::connection::http2::{Answer, without_body};
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::http2::{Answer, without_body};
 use crate::transport::ledger_node::LedgerNode;
-use crate::transport::room::{KINDS, Kind, Room, UnderWay};
+use crate::transport::metrics::{CallMetrics, MethodCalls};
+use crate::transport::wire::deadline;
 
-pub(super) const SERVICE: &str = "/stampede.v1.IssuanceService/";
+pub(crate) const SERVICE: &str = "/stampede.v1.IssuanceService/";
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
 
 /// Before the service that answers.
 #[derive(Clone)]
-pub(super) struct Gate<S> {
+pub(crate) struct Gate<S> {
     inner: S,
     shared: Arc<Shared>,
 }
@@ -63,7 +63,7 @@ struct Shared {
 }
 
 /// What the gate asks its node, and tells it.
-pub(super) struct Door {
+pub(crate) struct Door {
     refuses_new_orders: Box<dyn Fn() -> bool + Send + Sync>,
     /// Counts a call that was turned away because too much is under way.
     shed: Box<dyn Fn(Class) + Send + Sync>,
@@ -72,7 +72,7 @@ pub(super) struct Door {
 }
 
 impl Door {
-    pub(super) fn of<N: LedgerNode>(node: N) -> Self {
+    pub(crate) fn of<N: LedgerNode>(node: N) -> Self {
         let (sheds, counts) = (node.clone(), node.clone());
         Self {
             refuses_new_orders: Box::new(move || node.refuses_new_orders()),
@@ -83,7 +83,7 @@ impl Door {
 }
 
 impl<S> Gate<S> {
-    pub(super) fn new(inner: S, room: Arc<Room>, calls: Arc<CallMetrics>, door: Door) -> Self {
+    pub(crate) fn new(inner: S, room: Arc<Room>, calls: Arc<CallMetrics>, door: Door) -> Self {
         let refusal = |kind: Kind, delay| {
             let failure = Failure::new(Reason::Overloaded, room.refusal(kind));
             headers_of(&failure.with_retry_delay(delay).status())
@@ -159,7 +159,7 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
-    pub(super) fn call<B>(&self, request: Request<B>) -> Answer
+    pub(crate) fn call<B>(&self, request: Request<B>) -> Answer
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
@@ -248,7 +248,7 @@ mod tests {
     use tonic_types::StatusExt;
 
     use super::*;
-    use crate::transport::room::Bounds;
+    use crate::transport::admission::concurrency_limit::Bounds;
 
     /// Never answers.
     #[derive(Clone)]

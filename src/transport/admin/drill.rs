@@ -7,11 +7,11 @@ use crate::proto::drill::drill_service_server::{DrillService, DrillServiceServer
 use crate::proto::drill::{ArmCrashPointRequest, ArmCrashPointResponse, SetClockRequest, SetClockResponse};
 use crate::storage::crash_point;
 
-pub(super) fn service() -> DrillServiceServer<Drill> {
+pub(crate) fn service() -> DrillServiceServer<Drill> {
     DrillServiceServer::new(Drill)
 }
 
-pub(super) struct Drill;
+pub(crate) struct Drill;
 
 #[tonic::async_trait]
 impl DrillService for Drill {

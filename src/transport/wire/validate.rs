@@ -17,8 +17,7 @@ use crate::domain::{
 use crate::limits;
 use crate::proto::{admin, v1};
 use crate::transport::errors::Failure;
-use crate::transport::gateways::ForeignIds;
-use crate::transport::lists::{OrderFilter, PaymentFilter, Period};
+use crate::transport::wire::filters::{OrderFilter, PaymentFilter, Period};
 
 /// A field and the limit that it breaks. The field is named within its own message; [`BadField::under`] puts the path before it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -103,6 +102,11 @@ pub fn asked_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> 
     DocumentDigest::new(bytes).map(Some).field("document_sha256")
 }
 
+/// Returns whether the id is a UUIDv8, the version reserved for payments of other systems' orders.
+pub(crate) fn is_reserved_order_id(order: OrderId) -> bool {
+    uuid::Uuid::from_bytes(*order.as_bytes()).get_version_num() == 8
+}
+
 pub fn order_id(text: &str) -> Result<OrderId, BadField> {
     OrderId::parse(text).field("order_id")
 }
@@ -110,7 +114,7 @@ pub fn order_id(text: &str) -> Result<OrderId, BadField> {
 fn new_order_id(text: &str) -> Result<OrderId, BadField> {
     let limit = Limit::Words("must not be a UUID of version 8: those stand for orders of other systems");
     let order = order_id(text)?;
-    if ForeignIds::may_include(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
+    if is_reserved_order_id(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
 }
 
 /// What a person is known by elsewhere has no place in a ledger that keeps it for ever. Asked of new orders alone: what stands in

@@ -27,14 +27,14 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::body::Body;
 
 use crate::limits;
-use crate::transport::incoming::Connection;
-use crate::transport::unread::Unread;
+use crate::transport::connection::listener::Connection;
+use crate::transport::connection::send_buffer::Unread;
 
 /// `Err`: the call is refused, and these headers are all of its answer.
-pub(super) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
+pub(crate) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
 /// Takes connections until `stopped`, then no new calls, and returns when those under way are answered.
-pub(super) async fn serve(
+pub(crate) async fn serve(
     incoming: impl Stream<Item = Connection>,
     answer: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
@@ -84,7 +84,7 @@ where
     }
 }
 
-pub(super) fn without_body(headers: HeaderMap) -> Response<Body> {
+pub(crate) fn without_body(headers: HeaderMap) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.headers_mut() = headers;
     response
@@ -218,7 +218,7 @@ mod tests {
     use tokio::task::JoinHandle;
 
     use super::*;
-    use crate::transport::incoming::connections;
+    use crate::transport::connection::listener::connections;
 
     async fn connection_and_its_other_end() -> (Connection, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -16,7 +16,7 @@ use crate::limits;
 
 /// Of all connections of the port.
 #[derive(Default)]
-pub(super) struct AllUnread {
+pub(crate) struct AllUnread {
     bytes: AtomicUsize,
     /// Charges that have ended: the only clock here.
     ended: AtomicU64,
@@ -25,7 +25,7 @@ pub(super) struct AllUnread {
 }
 
 /// Of one connection.
-pub(super) struct Unread {
+pub(crate) struct Unread {
     all: Arc<AllUnread>,
     bytes: AtomicUsize,
     /// When it was opened, or a charge of it last ended.
@@ -34,7 +34,7 @@ pub(super) struct Unread {
 }
 
 /// Counts until it is dropped.
-pub(super) struct Charge {
+pub(crate) struct Charge {
     unread: Arc<Unread>,
     bytes: usize,
 }
@@ -63,7 +63,7 @@ impl AllUnread {
 }
 
 impl Unread {
-    pub(super) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
+    pub(crate) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
         let went_on_at = all.ended.load(Relaxed).into();
         let unread = Arc::new(Self { all: all.clone(), bytes: 0.into(), went_on_at, too_much: Notify::new() });
         let mut connections = all.connections.lock().unwrap_or_else(PoisonError::into_inner);
@@ -73,12 +73,12 @@ impl Unread {
     }
 
     /// A call has come.
-    pub(super) fn call(self: &Arc<Self>) -> Charge {
+    pub(crate) fn call(self: &Arc<Self>) -> Charge {
         self.charge(0)
     }
 
     /// Completes when the connection is to be closed.
-    pub(super) async fn too_much(&self) {
+    pub(crate) async fn too_much(&self) {
         self.too_much.notified().await;
     }
 
@@ -94,7 +94,7 @@ impl Unread {
 
 impl Charge {
     /// The call counts until its answer ends, and each piece of that until it is written.
-    pub(super) fn until_read(self, answer: Body) -> Body {
+    pub(crate) fn until_read(self, answer: Body) -> Body {
         // All is in its headers, which end the call only if it stays as it is.
         if hyper::body::Body::is_end_stream(&answer) {
             return answer;

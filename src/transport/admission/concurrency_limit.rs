@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 
 use crate::consensus::admission::Class;
 use crate::limits;
-use crate::transport::order_limit::OrderLimit;
+use crate::transport::admission::adaptive_limit::OrderLimit;
 
 /// Calls that are turned away together, last first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Confirmation,
     Stamping,
     Read,
@@ -26,14 +26,14 @@ pub(super) enum Kind {
     Notice,
 }
 
-pub(super) const KINDS: usize = 7;
+pub(crate) const KINDS: usize = 7;
 
 impl Kind {
-    pub(super) const ALL: [Self; KINDS] =
+    pub(crate) const ALL: [Self; KINDS] =
         [Self::Confirmation, Self::Stamping, Self::Read, Self::NewOrder, Self::Batch, Self::Stream, Self::Notice];
 
     /// Of the rest of a call's path.
-    pub(super) fn of(method: &str) -> Self {
+    pub(crate) fn of(method: &str) -> Self {
         match method {
             "RecordPayment" => Self::Confirmation,
             "CancelOrder" | "VoidOrder" | "StampDocument" => Self::Stamping,
@@ -45,7 +45,7 @@ impl Kind {
     }
 
     /// That it is counted as when it is turned away. Reads have none; what a stream would have brought is not known.
-    pub(super) fn class(self) -> Option<Class> {
+    pub(crate) fn class(self) -> Option<Class> {
         match self {
             Self::Confirmation | Self::Notice => Some(Class::Confirmation),
             Self::Stamping => Some(Class::Stamping),
@@ -72,10 +72,10 @@ impl Kind {
 }
 
 /// Calls under way, by [`Kind`], from which on one more is turned away.
-pub(super) struct Bounds {
+pub(crate) struct Bounds {
     /// Of all kinds together.
-    pub(super) all_max: [usize; KINDS],
-    pub(super) own_max: [usize; KINDS],
+    pub(crate) all_max: [usize; KINDS],
+    pub(crate) own_max: [usize; KINDS],
 }
 
 const BOUNDS: Bounds = {
@@ -103,7 +103,7 @@ const BOUNDS: Bounds = {
 };
 
 /// Of the clients' port and the webhook port together.
-pub(super) struct Room {
+pub(crate) struct Room {
     bounds: Bounds,
     under_way: [AtomicUsize; KINDS],
     all_under_way: AtomicUsize,
@@ -118,7 +118,7 @@ impl Default for Room {
 }
 
 impl Room {
-    pub(super) fn with(bounds: Bounds) -> Self {
+    pub(crate) fn with(bounds: Bounds) -> Self {
         Self {
             bounds,
             under_way: Default::default(),
@@ -129,7 +129,7 @@ impl Room {
     }
 
     /// `None`: there is none.
-    pub(super) fn enter(self: &Arc<Self>, kind: Kind) -> Option<UnderWay> {
+    pub(crate) fn enter(self: &Arc<Self>, kind: Kind) -> Option<UnderWay> {
         let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
         let all = self.all_under_way.fetch_add(1, Ordering::Relaxed);
         let own = self.under_way[kind as usize].fetch_add(1, Ordering::Relaxed);
@@ -138,7 +138,7 @@ impl Room {
     }
 
     /// One more of the kind would be let in now.
-    pub(super) fn has_for(&self, kind: Kind) -> bool {
+    pub(crate) fn has_for(&self, kind: Kind) -> bool {
         self.is_within(kind, self.all_under_way.load(Ordering::Relaxed), self.under_way[kind as usize].load(Ordering::Relaxed))
     }
 
@@ -152,13 +152,13 @@ impl Room {
     }
 
     /// Why one of the kind is turned away.
-    pub(super) fn refusal(&self, kind: Kind) -> String {
+    pub(crate) fn refusal(&self, kind: Kind) -> String {
         kind.refusal(self.bounds.own_max[kind as usize])
     }
 }
 
 /// One call, until it is answered or its caller hangs up; of a stream, until its last batch is read.
-pub(super) struct UnderWay {
+pub(crate) struct UnderWay {
     room: Arc<Room>,
     kind: Kind,
     batch_bytes: usize,
@@ -169,17 +169,17 @@ pub(super) struct UnderWay {
 
 impl UnderWay {
     /// How long a new order takes from here decides how many are let in; also if its caller hangs up.
-    pub(super) fn timed(mut self, deadline: Duration) -> Self {
+    pub(crate) fn timed(mut self, deadline: Duration) -> Self {
         self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
         self
     }
 
-    pub(super) fn answered(mut self, was_served: bool) {
+    pub(crate) fn answered(mut self, was_served: bool) {
         self.was_served = was_served;
     }
 
     /// So much of a batch has come by now. False: there is no room for it.
-    pub(super) fn has_grown_to(&mut self, wire_bytes: usize) -> bool {
+    pub(crate) fn has_grown_to(&mut self, wire_bytes: usize) -> bool {
         // The shortest command has two bytes.
         let takes = wire_bytes + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
         let bytes = takes - std::mem::replace(&mut self.batch_bytes, takes);

@@ -19,7 +19,7 @@ use crate::transport::errors::{Failure, Reason};
 const PREFIX_BYTES: usize = 5;
 
 /// Reads what has come of a body that nobody wants. `true`: that was all of it.
-pub(super) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
+pub(crate) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
     loop {
         match body.frame().now_or_never() {
             Some(Some(Ok(_))) => {}
@@ -30,7 +30,7 @@ pub(super) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
 }
 
 /// `G` is kept as long as the body.
-pub(super) struct Bounded<G> {
+pub(crate) struct Bounded<G> {
     inner: Body,
     bounds: Option<Bounds>,
     _guard: G,
@@ -46,18 +46,18 @@ struct Bounds {
 
 impl Bounded<()> {
     /// One message of `bytes_max`, whole `within` this time.
-    pub(super) fn of_call(inner: Body, bytes_max: usize, within: Duration) -> Self {
+    pub(crate) fn of_call(inner: Body, bytes_max: usize, within: Duration) -> Self {
         Self { inner, bounds: Some(Bounds { bytes_max, bytes: 0, within, late: None }), _guard: () }
     }
 }
 
 impl<G: Send + Unpin + 'static> Bounded<G> {
     /// Each of its messages is bounded where it is read.
-    pub(super) fn of_stream(inner: Body, guard: G) -> Self {
+    pub(crate) fn of_stream(inner: Body, guard: G) -> Self {
         Self { inner, bounds: None, _guard: guard }
     }
 
-    pub(super) fn boxed(self) -> Body {
+    pub(crate) fn boxed(self) -> Body {
         Body::new(self)
     }
 }

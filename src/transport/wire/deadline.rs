@@ -28,7 +28,7 @@ pub fn asked(metadata: &MetadataMap) -> Option<Duration> {
 }
 
 /// How long its body is waited for: its time for that counts from when it was read.
-pub(super) fn of_body(headers: &HeaderMap) -> Duration {
+pub(crate) fn of_body(headers: &HeaderMap) -> Duration {
     asked_in(headers).map_or(limits::CALL_BODY_WITHIN, |asked| asked.min(limits::CALL_BODY_WITHIN))
 }
 

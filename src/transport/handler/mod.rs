@@ -4,6 +4,8 @@
 //! is printed, the series' key check is compared with this node's key: a wrong code is worse than none. What the edge caches of a
 //! series never changes once the series is opened, and all series of a ledger have one key (`OTHER_SERIAL_KEY`).
 
+pub mod read_pool;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant};
@@ -18,11 +20,11 @@ use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as Answer;
 use crate::storage::StorageError;
+use crate::transport::admission::concurrency_limit::{Kind, Room};
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
-use crate::transport::read_threads::{NotRun, ReadThreads};
-use crate::transport::room::{Kind, Room};
-use crate::transport::{validate, wire};
+use crate::transport::wire::{self, validate};
+use read_pool::{NotRun, ReadThreads};
 
 /// Told of everything that a call could not read or save: the node cannot go on, and says why.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;

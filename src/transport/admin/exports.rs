@@ -1,5 +1,5 @@
 //! The whole ledger of one state and the whole log that is left, record by record, for auditors and drills. How long they may take,
-//! and how many at once, is said in [`long_answers`](super::long_answers).
+//! and how many at once, is said in [`long_answers`](super::streaming).
 
 use std::ops::ControlFlow;
 
@@ -13,14 +13,14 @@ use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::scan_ledger_response::Item;
 use crate::storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
-use crate::transport::edge::Edge;
+use crate::transport::admin::streaming::Reader;
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
-use crate::transport::long_answers::Reader;
 use crate::transport::wire;
 
 /// The inner error: why it ended before it was complete.
-pub(super) fn send_scan(
+pub(crate) fn send_scan(
     scan: &LedgerScan,
     node_id: u64,
     reader: &Reader<admin::ScanLedgerResponse>,
@@ -56,7 +56,7 @@ pub(super) fn send_scan(
 }
 
 /// Page after page up to `until`.
-pub(super) fn export(
+pub(crate) fn export(
     edge: Edge<ClusterNode>,
     first: Vec<CommittedEntry>,
     until: u64,
@@ -85,7 +85,7 @@ pub(super) fn export(
     stream::unfold(Some(first), next_page).flatten().boxed()
 }
 
-pub(super) fn unexported(edge: &Edge<ClusterNode>, error: ExportError) -> Failure {
+pub(crate) fn unexported(edge: &Edge<ClusterNode>, error: ExportError) -> Failure {
     match error {
         ExportError::Purged { first_index } => {
             Failure::new(Reason::LogPurged, error.to_string()).with("first_index", first_index)

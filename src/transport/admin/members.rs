@@ -10,12 +10,13 @@ use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::member_service_server::MemberService;
 use crate::storage::LedgerStore as _;
-use crate::transport::calls::CallMetrics;
-use crate::transport::edge::Edge;
+use crate::transport::admin::status;
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
+use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::ClusterIdentity;
-use crate::transport::{deadline, status, validate};
+use crate::transport::wire::{deadline, validate};
 
 pub struct Members {
     edge: Edge<ClusterNode>,
@@ -176,14 +177,14 @@ impl MemberService for Members {
 }
 
 /// What a new node presents, parsed.
-pub(super) struct Presented {
-    pub(super) token: [u8; 16],
-    pub(super) joiner: [u8; 16],
+pub(crate) struct Presented {
+    pub(crate) token: [u8; 16],
+    pub(crate) joiner: [u8; 16],
 }
 
 /// # Errors
 /// `INVALID_FIELD`; `OTHER_CLUSTER`: the token is another cluster's.
-pub(super) fn presented(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<Presented, Failure> {
+pub(crate) fn presented(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<Presented, Failure> {
     let presented = Presented {
         token: validate::fixed_bytes("token_id", &request.token_id)?,
         joiner: validate::fixed_bytes("joiner", &request.joiner)?,

@@ -14,7 +14,7 @@ const PARTS: usize = 256;
 /// The most by which one answer moves it, in those.
 const STEP: usize = PARTS / 2;
 
-pub(super) struct OrderLimit(AtomicUsize);
+pub(crate) struct OrderLimit(AtomicUsize);
 
 impl Default for OrderLimit {
     fn default() -> Self {
@@ -23,13 +23,13 @@ impl Default for OrderLimit {
 }
 
 impl OrderLimit {
-    pub(super) fn get(&self) -> usize {
+    pub(crate) fn get(&self) -> usize {
         self.0.load(Relaxed) / PARTS
     }
 
     /// An order has had its answer, or was given up. One that takes half of its caller's `deadline` is slow, too: else all would wait
     /// for just too long. One that was not served shows no room, however soon it ended.
-    pub(super) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
+    pub(crate) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
         let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
         let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");

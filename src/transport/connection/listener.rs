@@ -22,7 +22,7 @@ use crate::limits;
 const PREFACE_BYTES: usize = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".len();
 
 /// Holds its place until it is closed.
-pub(super) struct Connection {
+pub(crate) struct Connection {
     stream: TcpStream,
     /// Until it has come.
     preface: Option<Preface>,
@@ -42,7 +42,7 @@ impl Connection {
 }
 
 /// `turned_away` counts those for which there was no place.
-pub(super) fn connections(
+pub(crate) fn connections(
     listener: TcpListener,
     connections_max: usize,
     turned_away: impl Fn() + Send + 'static,
@@ -56,12 +56,12 @@ pub(super) fn connections(
 }
 
 /// Of a port that only operators or peers reach.
-pub(super) fn all_connections(listener: TcpListener) -> impl Stream<Item = io::Result<Connection>> + Send {
+pub(crate) fn all_connections(listener: TcpListener) -> impl Stream<Item = io::Result<Connection>> + Send {
     connections(listener, Semaphore::MAX_PERMITS, || ()).map(Ok)
 }
 
 /// The next connection, whatever becomes of those before it.
-pub(super) async fn accept(listener: &TcpListener) -> TcpStream {
+pub(crate) async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {

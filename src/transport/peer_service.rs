@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status, Streaming};
 
-use super::ClusterIdentity;
+use super::peers::ClusterIdentity;
 use crate::consensus::MemberError;
 use crate::proto::raft::peer_service_server::PeerService;
 use crate::proto::raft::snapshot_request::Part;
@@ -23,13 +23,13 @@ use crate::proto::raft::{
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
 use crate::storage::data_dir::NodeIdentity;
-use crate::transport::calls::CallMetrics;
-use crate::transport::deadline;
-use crate::transport::edge::{self, OnStorageError};
+use crate::transport::admin::members::{self, Presented};
+use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::{self, OnStorageError};
 use crate::transport::ledger_node::ClusterNode;
-use crate::transport::members::{self, Presented};
-use crate::transport::server::stopped;
+use crate::transport::metrics::CallMetrics;
+use crate::transport::wire::deadline;
 
 pub struct Peers {
     node: ClusterNode,
@@ -125,7 +125,7 @@ impl PeerService for Peers {
         self.calls
             .join
             .count(async {
-                let stop_for = |error| edge::stop_for(&self.on_storage_error, &error);
+                let stop_for = |error| handler::stop_for(&self.on_storage_error, &error);
                 self.identity.join(request.metadata(), stop_for).await?;
                 Ok(Response::new(JoinResponse {}))
             })

@@ -8,12 +8,12 @@ use crate::limits;
 use crate::proto::admin;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{LogPosition, RocksView};
-use crate::transport::edge::Edge;
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
 /// At once, also without a leader.
-pub(super) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, started: Instant) -> admin::GetStatusResponse {
+pub(crate) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, started: Instant) -> admin::GetStatusResponse {
     // What follows (purged, snapshot, applied, committed, last) is looked at in its order, so that none is ahead of the next.
     let earlier = edge.node().status();
     // Index, digest and totals of one state.
@@ -68,7 +68,7 @@ fn role(status: &NodeStatus) -> admin::NodeRole {
     }
 }
 
-pub(super) fn members(status: &NodeStatus) -> Vec<admin::Member> {
+pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
     let next = status.last_log_index.map_or(0, |last| last + 1);
     let lag = |member: &MemberStatus| next.saturating_sub(member.matched.map_or(0, |matched| matched + 1));
     let member = |member: &MemberStatus| admin::Member {

@@ -2,6 +2,10 @@
 //!
 //! Total functions: whatever the ledger can hold has a form here. Printed codes come from the caller, which knows the key.
 
+pub mod deadline;
+pub mod filters;
+pub mod validate;
+
 use crate::domain::{
     Command, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason, Rupiah,
     SerialRange, Series, Stamping, Totals,

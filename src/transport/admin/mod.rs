@@ -1,5 +1,16 @@
 //! `stampede.admin.v1.AdminService`: operators, auditors, drills. Its port is not the clients'.
 
+pub(super) mod audit_stream;
+#[cfg(feature = "drill-controls")]
+pub(super) mod drill;
+pub(super) mod events;
+pub(super) mod exports;
+pub mod members;
+pub mod pagination;
+pub(super) mod status;
+pub(super) mod streaming;
+pub mod support;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,17 +26,17 @@ use crate::proto::storage::MemberNode;
 use crate::proto::{admin, v1};
 use crate::storage::RocksView;
 use crate::storage::codec::corrupt;
-use crate::transport::calls::{Call, CallMetrics};
-use crate::transport::edge::Edge;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::exports::{export, send_scan, unexported};
+use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
-use crate::transport::lists::Lists;
-use crate::transport::long_answers::LongAnswers;
-use crate::transport::members::Members;
+use crate::transport::metrics::{Call, CallMetrics};
 use crate::transport::peers::{self, ClusterIdentity};
-use crate::transport::support::{LooksInside, Support};
-use crate::transport::{deadline, history, status, validate, wire};
+use crate::transport::wire::{self, deadline, validate};
+use exports::{export, send_scan, unexported};
+use members::Members;
+use pagination::Lists;
+use streaming::LongAnswers;
+use support::{LooksInside, Support};
 
 pub struct Admin {
     edge: Edge<ClusterNode>,
@@ -378,8 +389,8 @@ impl AdminService for Admin {
         let (within, from) = (deadline::within(request.metadata()), request.into_inner().from_index);
         let begun = async {
             let answer = self.long_answers.begin()?;
-            let end = history::end_of_history(&self.edge, from, within).await?;
-            let records = history::export(self.edge.clone(), from, end);
+            let end = audit_stream::end_of_history(&self.edge, from, within).await?;
+            let records = audit_stream::export(self.edge.clone(), from, end);
             Ok(answer.of_stream(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1))
         };
         match begun.await {
@@ -399,9 +410,9 @@ impl AdminService for Admin {
         let from = request.from_index;
         let begun = async {
             let answer = self.watches.begin()?;
-            history::end_of_history(&self.edge, from, within).await?;
-            history::same_history(&self.edge, from, &request.after).await?;
-            let events = history::watch(self.edge.clone(), from, self.stop.clone());
+            audit_stream::end_of_history(&self.edge, from, within).await?;
+            audit_stream::same_history(&self.edge, from, &request.after).await?;
+            let events = audit_stream::watch(self.edge.clone(), from, self.stop.clone());
             Ok(answer.of_stream(from, events, limits::HISTORY_ENTRIES_AHEAD, |answer| answer.next_index))
         };
         match begun.await {

@@ -13,10 +13,10 @@ use tonic::{Request, Response, Status};
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::support_service_server::SupportService;
-use crate::transport::calls::CallMetrics;
+use crate::transport::admin::streaming::LongAnswers;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::long_answers::LongAnswers;
-use crate::transport::validate;
+use crate::transport::metrics::CallMetrics;
+use crate::transport::wire::validate;
 
 /// Who runs the node, as its operators ask it. Each answer is of now.
 pub trait LooksInside: Send + Sync + 'static {

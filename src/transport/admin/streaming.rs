@@ -17,10 +17,10 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use crate::limits;
+use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::server::stopped;
 
-pub(super) struct LongAnswers {
+pub(crate) struct LongAnswers {
     /// For people.
     what: &'static str,
     places: Arc<Semaphore>,
@@ -33,17 +33,17 @@ pub(super) struct LongAnswers {
 
 impl LongAnswers {
     /// Scans and exports.
-    pub(super) fn whole(stop: watch::Receiver<bool>) -> Self {
+    pub(crate) fn whole(stop: watch::Receiver<bool>) -> Self {
         Self::new("scans and exports", limits::LONG_ANSWERS_MAX, stop)
     }
 
     /// Those who watch.
-    pub(super) fn watches(stop: watch::Receiver<bool>) -> Self {
+    pub(crate) fn watches(stop: watch::Receiver<bool>) -> Self {
         Self::new("watches", limits::WATCHES_MAX, stop)
     }
 
     /// What a node tells of itself.
-    pub(super) fn debug_bundles(stop: watch::Receiver<bool>) -> Self {
+    pub(crate) fn debug_bundles(stop: watch::Receiver<bool>) -> Self {
         Self::new("debug bundles", limits::DEBUG_BUNDLES_MAX, stop)
     }
 
@@ -54,7 +54,7 @@ impl LongAnswers {
 
     /// # Errors
     /// `OVERLOADED`: as many as may run are running.
-    pub(super) fn begin(&self) -> Result<LongAnswer, Failure> {
+    pub(crate) fn begin(&self) -> Result<LongAnswer, Failure> {
         let place =
             self.places.clone().try_acquire_owned().map_err(|_| {
                 Failure::new(Reason::Overloaded, format!("{} {} are running already", self.places_max, self.what))
@@ -64,7 +64,7 @@ impl LongAnswers {
 }
 
 /// One that may run; its place is free again when it has ended.
-pub(super) struct LongAnswer {
+pub(crate) struct LongAnswer {
     place: OwnedSemaphorePermit,
     read_within: Duration,
     stop: watch::Receiver<bool>,
@@ -72,7 +72,7 @@ pub(super) struct LongAnswer {
 
 impl LongAnswer {
     /// What `produce` gives to the reader, at most `ahead` ahead of it, on a blocking thread of its own.
-    pub(super) fn of_blocking<T: Send + 'static>(
+    pub(crate) fn of_blocking<T: Send + 'static>(
         self,
         ahead: usize,
         produce: impl FnOnce(&Reader<T>) -> Result<(), Status> + Send + 'static,
@@ -88,7 +88,7 @@ impl LongAnswer {
     /// The same answers, which begin with log index `from`, at most `ahead` of them read ahead of the caller, and held to its
     /// pace. A caller that does not read on is told where to go on: at the `next_index` of the last answer that it is given, and
     /// so with neither a gap nor a repetition.
-    pub(super) fn of_stream<T: Send + 'static>(
+    pub(crate) fn of_stream<T: Send + 'static>(
         self,
         from: u64,
         mut answers: impl Stream<Item = Result<T, Status>> + Send + Unpin + 'static,
@@ -129,7 +129,7 @@ impl LongAnswer {
 }
 
 /// The caller, as whoever produces its answer sees it.
-pub(super) struct Reader<T> {
+pub(crate) struct Reader<T> {
     records: mpsc::Sender<T>,
     read_within: Duration,
     stop: watch::Receiver<bool>,
@@ -157,7 +157,7 @@ impl<T> Reader<T> {
     ///
     /// # Errors
     /// The caller has hung up, or stopped reading.
-    pub(super) fn give_blocking(&self, record: T) -> Result<(), Status> {
+    pub(crate) fn give_blocking(&self, record: T) -> Result<(), Status> {
         match self.records.try_send(record) {
             Ok(()) => Ok(()),
             Err(TrySendError::Closed(_)) => Err(hung_up()),

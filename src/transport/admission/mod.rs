@@ -1,0 +1,6 @@
+//! Admission control on the client port: concurrency limits, body limits and load shedding.
+
+pub(super) mod adaptive_limit;
+pub(super) mod body_limit;
+pub(super) mod concurrency_limit;
+pub(super) mod load_shed;

@@ -1,0 +1,69 @@
+//! Validated filters of order and payment lists.
+
+use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, Payment, Refund};
+use crate::proto::{admin, v1};
+use crate::transport::wire;
+
+/// Which orders a list is of. What is not named is not asked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrderFilter {
+    pub states: Vec<v1::OrderState>,
+    pub account: Option<AccountId>,
+    pub placed: Period,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PaymentFilter {
+    pub states: Vec<admin::PaymentState>,
+    pub gateway: Option<Gateway>,
+    /// Of the order that was paid.
+    pub account: Option<AccountId>,
+    pub recorded: Period,
+}
+
+/// Ledger times from `from` on and before `until`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Period {
+    pub from: LedgerTime,
+    pub until: LedgerTime,
+}
+
+impl Period {
+    fn holds(self, at: LedgerTime) -> bool {
+        // What happened at `until` belongs to the next period.
+        self.from <= at && at < self.until
+    }
+}
+
+fn is_among<T: PartialEq>(wanted: &[T], one: T) -> bool {
+    wanted.is_empty() || wanted.contains(&one)
+}
+
+impl OrderFilter {
+    pub(crate) fn wants(&self, order: &Order) -> bool {
+        is_among(&self.states, wire::order_state(&order.state))
+            && self.account.as_ref().is_none_or(|account| *account == order.account)
+            && self.placed.holds(order.placed_at)
+    }
+}
+
+impl PaymentFilter {
+    /// The payment with what is or was owed back for it, if it is wanted. What needs no look-up is asked first.
+    pub(crate) fn pick<V: LedgerView>(
+        &self,
+        view: &V,
+        payment: Payment,
+    ) -> Result<Option<(Payment, Option<Refund>)>, V::Error> {
+        let is_of_gateway = self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
+        if !is_of_gateway || !self.recorded.holds(payment.recorded_at) || !self.is_of_account(view, &payment)? {
+            return Ok(None);
+        }
+        let refund = view.refund(&payment.name)?;
+        Ok(is_among(&self.states, wire::payment_state(refund.as_ref())).then_some((payment, refund)))
+    }
+
+    fn is_of_account<V: LedgerView>(&self, view: &V, payment: &Payment) -> Result<bool, V::Error> {
+        let Some(account) = &self.account else { return Ok(true) };
+        Ok(view.order(payment.order)?.is_some_and(|order| order.account == *account))
+    }
+}
