@@ -4,7 +4,6 @@
 //!
 //! Not here: what only the outside can see (lost acknowledgements, answers that differ); the drill judges that.
 
-mod arrows;
 mod money;
 mod payments;
 mod refunds;
@@ -13,8 +12,8 @@ mod stampings;
 mod stock;
 mod sums;
 mod totals;
+mod transitions;
 
-pub use arrows::order_moved_along_arrows;
 pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
 pub use payments::payment_never_changed;
 pub use refunds::{issued_or_refunded_never_both, policies_follow_each_other, policy_never_changed, refund_only_settled};
@@ -23,6 +22,7 @@ pub use stampings::{a_document_has_one_stamp, stamping_never_changed};
 pub use stock::stock_adds_up;
 pub use sums::{Contradiction, contradictions};
 pub use totals::totals_are_the_sums;
+pub use transitions::order_moved_along_arrows;
 
 use super::ledger::MemoryLedger;
 use super::names::{DocumentDigest, OrderId, PaymentName, SeriesCode};

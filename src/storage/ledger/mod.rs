@@ -20,13 +20,13 @@
 //! whole (one write batch each), and they are replayed from the Raft log. Recovery mode `PointInTime` therefore: whatever is
 //! wrong with the write-ahead log, the ledger goes back to a state that it had.
 
-mod due;
+mod cache;
 mod generation;
 mod history;
 mod list;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;
-mod recent;
+mod refunds_due;
 mod scan;
 mod view;
 mod worker;
@@ -40,8 +40,8 @@ use std::thread::JoinHandle;
 use arc_swap::ArcSwap;
 use tokio::sync::oneshot;
 
-pub use due::{Due, RefundsDue};
 pub use list::Page;
+pub use refunds_due::{Due, RefundsDue};
 pub use scan::LedgerScan;
 pub use view::RocksView;
 

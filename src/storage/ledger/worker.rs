@@ -13,9 +13,9 @@ use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{DB, WriteBatch};
 use tokio::sync::oneshot;
 
+use super::cache::{Known, Recent};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
-use super::recent::{Known, Recent};
 use super::scan::digest_of_database;
 use super::view::{self, Passed, Published, RocksView};
 use super::{Digests, Generation, RefundsDue};

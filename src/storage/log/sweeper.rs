@@ -10,11 +10,11 @@ use std::thread::JoinHandle;
 
 use rocksdb::DB;
 
-use super::files::io;
-use super::{StorageError, keys};
+use crate::storage::files::io;
+use crate::storage::{StorageError, keys};
 
 /// To be dropped after the last write: that ends all of the store's work in the background.
-pub(super) struct Sweeper {
+pub(crate) struct Sweeper {
     db: Arc<DB>,
     purged_through: Arc<AtomicU64>,
     /// What wakes the thread, and the thread; taken on drop.
@@ -22,7 +22,7 @@ pub(super) struct Sweeper {
 }
 
 impl Sweeper {
-    pub(super) fn start(db: Arc<DB>) -> Result<Self, StorageError> {
+    pub(crate) fn start(db: Arc<DB>) -> Result<Self, StorageError> {
         let ((wake, woken), purged_through) = (sync_channel(1), Arc::<AtomicU64>::default());
         let (log, through) = (db.clone(), purged_through.clone());
         let sweep = move || {
@@ -37,7 +37,7 @@ impl Sweeper {
     }
 
     /// The purge is written. Does not wait.
-    pub(super) fn purged(&self, through_index: u64) {
+    pub(crate) fn purged(&self, through_index: u64) {
         self.purged_through.store(through_index, Ordering::SeqCst);
         if let Some((wake, _)) = &self.running {
             // If one sweep waits already, it does for both.

@@ -38,8 +38,8 @@ fn same_body(before: &Order, after: &Order) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{AWAITING, ISSUED, clean};
     use super::*;
+    use crate::domain::invariants::fixture::{AWAITING, ISSUED, clean};
     use crate::domain::{LedgerTime, Place, Quantity};
 
     fn strayed(before: Option<&Order>, after: Option<&Order>) -> bool {

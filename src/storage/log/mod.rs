@@ -19,6 +19,8 @@
 //!
 //! Left to others: entries that are queued but not written can not be read here; consensus keeps them in memory.
 
+pub(super) mod sweeper;
+
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -36,7 +38,6 @@ use rocksdb::{
 
 use super::codec::corrupt;
 use super::files::{io, rocks};
-use super::log_sweeper::Sweeper;
 use super::{
     LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, StoreFigures, StoreReport, Vote, WriteDone,
     crash_point, keys,
@@ -45,6 +46,7 @@ use crate::counters::Histogram;
 use crate::limits;
 use crate::planted;
 use crate::proto::storage::LogEntry;
+use sweeper::Sweeper;
 
 /// Clones share the store; it closes when the last one is dropped and what was queued is written.
 #[derive(Clone)]
