@@ -3,6 +3,11 @@
 //! Each module here holds the old names of one module of the crate, which re-exports them with
 //! `#[doc(hidden)]`. New code uses the new paths.
 
+pub(crate) mod operations {
+    pub use crate::operations::status_watcher as watch;
+    pub use crate::operations::storage_stats as figures;
+}
+
 pub(crate) mod transport {
     pub use crate::transport::admin::members;
     pub use crate::transport::admin::support;

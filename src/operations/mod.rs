@@ -7,13 +7,16 @@ pub mod cli;
 pub mod config;
 pub mod disk_floor;
 pub mod exit;
-pub mod figures;
 pub mod gateway_secrets;
 pub mod health;
 pub mod http;
 pub mod metrics;
 pub mod node;
 pub mod serial_key;
+pub mod status_watcher;
+pub mod storage_stats;
 pub mod support;
 pub mod telemetry;
-pub mod watch;
+
+#[doc(hidden)]
+pub use crate::aliases::operations::*;

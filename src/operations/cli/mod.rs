@@ -6,29 +6,29 @@ mod check;
 mod cluster;
 mod configuration;
 mod connection;
-mod debug;
 mod demo;
-mod drain;
-mod events;
+mod diagnostics;
 mod generate;
-mod list;
-mod log_level;
-mod member;
+mod ledger;
 mod node;
-mod order;
 mod output;
 mod pages;
-mod payment;
-mod refund;
-mod series;
-mod settings;
-mod stamp;
-mod status;
-mod top;
 mod version;
-mod void;
-mod webhook;
 
+use cluster::drain;
+use cluster::member;
+use cluster::status;
+use diagnostics::bundle;
+use diagnostics::log_level;
+use diagnostics::top;
+use ledger::events;
+use ledger::order;
+use ledger::payment;
+use ledger::refund;
+use ledger::series;
+use ledger::settings;
+use ledger::stamp;
+use ledger::webhook;
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -170,7 +170,7 @@ enum Command {
     LogLevel(log_level::LogLevelCommand),
     /// For those who look for what is wrong
     #[command(subcommand)]
-    Debug(debug::DebugCommand),
+    Debug(bundle::DebugCommand),
     /// Files made of this program: completion, manual, alert rules, dashboards, units
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
@@ -218,7 +218,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Settings(command) => block_on(settings::run(&global, command)),
         Command::Config(command) => configuration::run(&command),
         Command::LogLevel(command) => block_on(log_level::run(&global, &command)),
-        Command::Debug(command) => block_on(debug::run(&global, &command)),
+        Command::Debug(command) => block_on(bundle::run(&global, &command)),
         Command::Generate(command) => generate::run(&command),
         Command::Version => {
             version::print(global.output);

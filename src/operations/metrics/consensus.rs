@@ -7,7 +7,7 @@ use super::page::Page;
 use crate::consensus::admission::Class;
 use crate::consensus::metrics::Metrics;
 use crate::consensus::{NodeStatus, Role};
-use crate::operations::watch::Seen;
+use crate::operations::status_watcher::Seen;
 use crate::storage::LogPosition;
 use crate::storage::log::LogTimes;
 

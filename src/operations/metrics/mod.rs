@@ -7,12 +7,12 @@
 mod calls;
 mod consensus;
 mod ledger;
-mod notices;
 mod page;
 mod peers;
 mod process;
 mod runtimes;
 mod storage;
+mod webhooks;
 
 use std::fmt;
 use std::sync::Arc;
@@ -24,9 +24,9 @@ use prometheus_client::registry::Registry;
 
 use self::page::Page;
 pub use self::runtimes::Runtimes;
-use super::figures::Figures;
 use super::health::{Check, Lifecycle};
-use super::watch::Seen;
+use super::status_watcher::Seen;
+use super::storage_stats::Figures;
 use crate::consensus::NodeStatus;
 use crate::counters::Histogram;
 use crate::domain::{LedgerTime, Series, Totals};
@@ -148,7 +148,7 @@ impl<O: Observed> Collector for Moment<O> {
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
         calls::encode(&mut page, &self.metrics.calls)?;
-        notices::encode(&mut page, &self.metrics.notices)?;
+        webhooks::encode(&mut page, &self.metrics.notices)?;
         page.histogram(
             "stampede_scrape_duration_seconds",
             "How long making this page took, without this time",

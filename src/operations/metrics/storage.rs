@@ -5,7 +5,7 @@ use std::fmt;
 use super::Metrics;
 use super::page::{Page, as_f64};
 use crate::consensus::NodeStatus;
-use crate::operations::figures::Figures;
+use crate::operations::storage_stats::Figures;
 use crate::storage::StoreFigures;
 
 pub(super) fn encode_disk<O>(page: &mut Page<'_>, metrics: &Metrics<O>, status: &NodeStatus) -> fmt::Result {

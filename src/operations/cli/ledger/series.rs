@@ -5,16 +5,16 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::Failure;
 use super::order::describe_receipt;
-use super::output;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListSeriesRequest, OpenSeriesRequest};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum SeriesCommand {
+pub(crate) enum SeriesCommand {
     /// Open a series of serial numbers, from which stamps are sold; the same again changes nothing
     Open(OpenArgs),
     /// All series, and how many stamps of each are sold, reserved and left
@@ -22,7 +22,7 @@ pub(super) enum SeriesCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct OpenArgs {
+pub(crate) struct OpenArgs {
     /// Three characters of 0-9 A-Z without I L O U
     code: String,
     /// How many stamps
@@ -39,7 +39,7 @@ pub(super) struct OpenArgs {
     payment_window: Duration,
 }
 
-pub(super) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
     match command {
         SeriesCommand::Open(args) => open(global, args).await,
         SeriesCommand::List => list(global).await,

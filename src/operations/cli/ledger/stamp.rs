@@ -7,16 +7,16 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::{Code, Failure};
 use super::order::{describe_receipt, short_name};
-use super::output::{self, Record};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{SerialStatus, StampDocumentRequest, VerifySerialRequest, VerifySerialResponse};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum StampCommand {
+pub(crate) enum StampCommand {
     /// Put the order's next unused stamp on a document; the same document again gets the same stamp
     #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
     Apply {
@@ -47,7 +47,7 @@ pub(super) enum StampCommand {
 /// The document never leaves this machine: its digest does.
 #[derive(Debug, Clone, Args)]
 #[group(multiple = false)]
-pub(super) struct Document {
+pub(crate) struct Document {
     /// The document, whose SHA-256 is made here
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
@@ -85,7 +85,7 @@ fn digest_of(path: &Path) -> Result<Sha256Digest, Failure> {
     Ok(hasher.finalize().into())
 }
 
-pub(super) async fn run(global: &Global, command: StampCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: StampCommand) -> Result<(), Failure> {
     match command {
         StampCommand::Apply { order_id, document } => {
             let digest = document.digest()?.expect("the group is required");

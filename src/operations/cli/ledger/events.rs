@@ -9,18 +9,18 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::Failure;
 use super::order::short_name;
-use super::output;
 use crate::limits::WATCH_PROGRESS_INTERVAL;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::admin::{LedgerEntry, WatchLedgerRequest, WatchLedgerResponse};
 
 #[derive(Debug, Args)]
-pub(super) struct EventsArgs {
+pub(crate) struct EventsArgs {
     /// Where to begin: `next` of the last line that was read goes on behind it, with no event twice and none left out, and is
     /// refused where the ledger has another history. A log index alone is its first event
     #[arg(long, value_name = "NEXT", default_value = "0")]
@@ -55,7 +55,7 @@ impl FromStr for Position {
 }
 
 /// One JSON object a line, whatever `--output` says: a table has an end. Goes on at the next server when one ends.
-pub(super) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure> {
     if let Some(record) = args.from.record {
         // Only who goes on behind the entry is told whether it is the same. It is read again all the same: some of its events may be new.
         let behind = WatchLedgerRequest { from_index: args.from.log_index.saturating_add(1), after: record.to_vec() };

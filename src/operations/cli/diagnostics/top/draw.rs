@@ -9,7 +9,7 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, Borders, Paragraph, Row, Sparkline, Table};
 use serde_json::json;
 
-use super::figures::{ClusterFigures, Figures, NodeFigures};
+use super::stats::{ClusterFigures, Figures, NodeFigures};
 use crate::operations::cli::output::Record;
 
 const COLUMNS: [(&str, u16); 9] = [

@@ -11,11 +11,10 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use tonic::{Request, Response, Status};
 
-use self::plan::Confirmation;
-use super::Global;
-use super::connection::{Attempt, Call, Servers};
-use super::exit::{Code, Failure};
-use super::output::{self, Record};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{Attempt, Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record};
 use crate::proto::admin::member_service_client::MemberServiceClient;
 use crate::proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, MemberPlan, PromoteMemberRequest,
@@ -23,11 +22,12 @@ use crate::proto::admin::{
 };
 use crate::proto::raft::JoinToken;
 use crate::transport::peers::token;
+use plan::Confirmation;
 
 type Client = MemberServiceClient<tonic::transport::Channel>;
 
 #[derive(Debug, Subcommand)]
-pub(super) enum MemberCommand {
+pub(crate) enum MemberCommand {
     /// Members as the leader sees them, and whether one may be lost
     List,
     /// Make a token by which one new node may join; it becomes a learner, without a vote
@@ -41,14 +41,14 @@ pub(super) enum MemberCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct AddArgs {
+pub(crate) struct AddArgs {
     /// How long the token is good for
     #[arg(long, default_value = "1h", value_parser = humantime::parse_duration)]
     valid_for: Duration,
 }
 
 #[derive(Debug, Args)]
-pub(super) struct PromoteArgs {
+pub(crate) struct PromoteArgs {
     node_id: u64,
     /// Say what would be done, and the quorum before and after; change nothing
     #[arg(long)]
@@ -56,13 +56,13 @@ pub(super) struct PromoteArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct RemoveArgs {
+pub(crate) struct RemoveArgs {
     node_id: u64,
     #[command(flatten)]
     confirmation: Confirmation,
 }
 
-pub(super) async fn run(global: &Global, command: MemberCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), Failure> {
     match command {
         MemberCommand::List => show(global).await,
         MemberCommand::Add(args) => add(global, &args).await,

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::page::{Page, quantile};
-use crate::operations::cli::order::short_name;
+use crate::operations::cli::ledger::order::short_name;
 use crate::proto::admin::{GetStatusResponse, NodeRole};
 
 /// Of calls of one request and one answer, by clients.

@@ -8,24 +8,24 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::Global;
-use super::connection::{Call, Servers};
-use super::exit::{Code, Failure};
-use super::order::short_name;
-use super::output::{self, Record};
 use crate::limits::{HEALTH_LOOK_PAUSE, HEALTH_LOOK_WITHIN, READY_APPLY_LAG_ENTRIES_MAX};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::ledger::order::short_name;
+use crate::operations::cli::output::{self, Record};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
 
 #[derive(Debug, Args)]
-pub(super) struct StatusArgs {
+pub(crate) struct StatusArgs {
     /// Look again and again, so far apart, until Ctrl-C; a JSON array a look with -o json, a document with -o yaml
     #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = output::parse_every)]
     watch: Option<Duration>,
 }
 
 #[derive(Debug, Args)]
-pub(super) struct HealthArgs {
+pub(crate) struct HealthArgs {
     /// Wait, as long as --timeout says, until the cluster is healthy
     #[arg(long)]
     wait: bool,
@@ -43,7 +43,7 @@ struct Look {
 }
 
 /// One row for each node that was named.
-pub(super) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
+pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
     let Some(every) = args.watch else {
         let look = look(global, global.timeout).await;
         output::print_records(global.output, &COLUMNS, look.rows);
@@ -70,7 +70,7 @@ fn in_a_word(judged: Result<(), Failure>) -> Result<(), Failure> {
 }
 
 /// Exit code as of `status`; one line, or one object, that says why.
-pub(super) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Failure> {
+pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
@@ -244,13 +244,13 @@ fn lost(status: &GetStatusResponse) -> Option<String> {
 }
 
 /// As the node knows them that is furthest.
-pub(super) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
     let furthest = answers.iter().max_by_key(|status| (status.committed_index, status.members.len()));
     furthest.iter().flat_map(|status| &status.members).filter(|member| member.voter).map(|member| member.node_id).collect()
 }
 
 /// Those that answered, and that the cluster can count on.
-pub(super) fn sound_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+pub(crate) fn sound_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
     let sound = answers.iter().filter(|status| lost(status).is_none()).map(|status| status.node_id);
     &voters(answers) & &sound.collect()
 }
@@ -299,11 +299,11 @@ fn what_is_wrong(answers: &[GetStatusResponse]) -> Option<(String, &'static str)
     None
 }
 
-pub(super) async fn status_of(global: &Global, address: &str) -> Result<GetStatusResponse, Failure> {
+pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatusResponse, Failure> {
     status_within(global, address, global.timeout).await
 }
 
-pub(super) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
+pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
     let call = Call::read("asking for the status");
     let servers = Servers { addresses: vec![address.to_owned()], within, ..global.admins() };
     servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await

@@ -8,19 +8,19 @@ use clap::{Args, ValueEnum};
 use serde_json::json;
 use tonic::{Response, Status};
 
-use super::Global;
-use super::connection::{Attempt, Call, Servers};
-use super::exit::Failure;
 use super::order::short_name;
-use super::output::Record;
-use super::pages::{self, Page, Printed, page_size};
 use super::payment;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{Attempt, Call, Servers};
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output::Record;
+use crate::operations::cli::pages::{self, Page, Printed, page_size};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
 use crate::proto::v1::{Order, OrderState, ReadMark};
 
 #[derive(Debug, Args)]
-pub(super) struct OrdersArgs {
+pub(crate) struct OrdersArgs {
     /// Only orders in this state; may be given several times
     #[arg(long)]
     state: Vec<OrderStateArg>,
@@ -32,7 +32,7 @@ pub(super) struct OrdersArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct PaymentsArgs {
+pub(crate) struct PaymentsArgs {
     /// Only payments in this state; may be given several times
     #[arg(long)]
     state: Vec<PaymentStateArg>,
@@ -100,7 +100,7 @@ fn parse_time(text: &str) -> Result<i64, String> {
     if ms > 0 { Ok(ms) } else { Err("must be later than 1970".to_owned()) }
 }
 
-pub(super) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Failure> {
+pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Failure> {
     let states = args.state.iter().map(|state| match state {
         OrderStateArg::AwaitingPayment => OrderState::AwaitingPayment.into(),
         OrderStateArg::Issued => OrderState::Issued.into(),
@@ -130,7 +130,7 @@ pub(super) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
     Ok(())
 }
 
-pub(super) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), Failure> {
+pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), Failure> {
     let states = args.state.iter().map(|state| match state {
         PaymentStateArg::Applied => PaymentState::Applied.into(),
         PaymentStateArg::RefundDue => PaymentState::RefundDue.into(),

@@ -16,23 +16,23 @@ use futures_util::future::join_all;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::Global;
-use super::connection::{Call, Servers};
-use super::exit::{Code, Failure};
-use super::output;
 use crate::clock;
 use crate::limits::{DEBUG_METRICS_APART_MAX, DEBUG_NODE_BYTES_MAX};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output;
 use crate::proto::admin::CollectDebugFilesRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 
 #[derive(Debug, Subcommand)]
-pub(super) enum DebugCommand {
+pub(crate) enum DebugCommand {
     /// Collect status, metrics, configuration, log, RocksDB's reports and the process' figures of each node that --admin names
     Bundle(BundleArgs),
 }
 
 #[derive(Debug, Args)]
-pub(super) struct BundleArgs {
+pub(crate) struct BundleArgs {
     /// Where to write it, a gzipped tar; a new file named by cluster and time if not given
     #[arg(long, value_name = "PATH")]
     file: Option<PathBuf>,
@@ -47,7 +47,7 @@ pub(super) struct BundleArgs {
 /// By name.
 type Files = BTreeMap<String, Vec<u8>>;
 
-pub(super) async fn run(global: &Global, command: &DebugCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), Failure> {
     let DebugCommand::Bundle(args) = command;
     let collected = join_all(global.admin.iter().map(|address| collect(global, args, address))).await;
     let (mut nodes, mut silent) = (Vec::new(), Vec::new());

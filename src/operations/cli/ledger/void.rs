@@ -6,20 +6,20 @@ use clap::Args;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::Global;
-use super::connection::{self, Call};
-use super::exit::{Code, Failure};
 use super::order::{self, describe_receipt};
-use super::output::{self, Record, date, rupiah};
 use super::settings;
 use crate::domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{self, Call};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record, date, rupiah};
 use crate::proto::admin::Policy;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{Order, OrderState, VoidOrderRequest};
 use crate::transport::errors;
 
 #[derive(Debug, Args)]
-pub(super) struct VoidArgs {
+pub(crate) struct VoidArgs {
     /// As `order place` told it
     order_id: Uuid,
     /// Say what would be lost, and change nothing
@@ -30,7 +30,7 @@ pub(super) struct VoidArgs {
     yes: bool,
 }
 
-pub(super) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Failure> {
+pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Failure> {
     let order_id = args.order_id;
     let again = format!("stampede order void {order_id} --yes");
     let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);

@@ -6,16 +6,16 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::Failure;
 use super::order::describe_receipt;
-use super::output;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetPolicyRequest, Policy, SetPolicyRequest};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum SettingsCommand {
+pub(crate) enum SettingsCommand {
     /// The policy in force: what a void gives back, and until when
     Get,
     /// Set the policy for voids from now on; what is not given stays as it is
@@ -26,7 +26,7 @@ pub(super) enum SettingsCommand {
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]
-pub(super) struct SetArgs {
+pub(crate) struct SetArgs {
     /// What a void gives back of what was paid, in percent
     #[arg(long, value_name = "PERCENT")]
     void_refund_percent: Option<u32>,
@@ -38,7 +38,7 @@ pub(super) struct SetArgs {
     version: Option<u32>,
 }
 
-pub(super) async fn run(global: &Global, command: SettingsCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(), Failure> {
     let record = match command {
         SettingsCommand::Get => {
             let policy = get(global).await?;
@@ -55,7 +55,7 @@ pub(super) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
     Ok(())
 }
 
-pub(super) async fn get(global: &Global) -> Result<Policy, Failure> {
+pub(crate) async fn get(global: &Global) -> Result<Policy, Failure> {
     let call = Call::read("reading the policy");
     let got = global
         .admins()

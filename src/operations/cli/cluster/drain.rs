@@ -7,21 +7,21 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::connection::{Call, Servers};
-use super::exit::{Code, Failure};
 use super::status::{sound_voters, status_within, voters};
-use super::{Global, output};
 use crate::limits::{DRAIN_LOOK_INTERVAL, HEALTH_LOOK_WITHIN};
+use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::{Global, output};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
 
 #[derive(Debug, Args)]
-pub(super) struct NodeArg {
+pub(crate) struct NodeArg {
     /// Its id, as `stampede status` shows it; --admin names all nodes
-    pub(super) node: u64,
+    pub(crate) node: u64,
 }
 
-pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
+pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
     let (address, all) = find(global, node).await?;
     can_do_without(node, &all)?;
@@ -49,7 +49,7 @@ pub(super) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     }
 }
 
-pub(super) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
+pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
     let (address, _) = find(global, node).await?;
     set(global, address, false, format!("stampede undrain {node}")).await?;
     output::print_record(global.output, vec![("node", json!(node)), ("drained", json!(false))]);

@@ -2,8 +2,8 @@
 //! object, for each node and look.
 
 mod draw;
-mod figures;
 mod page;
+mod stats;
 
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _};
@@ -19,17 +19,17 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use self::figures::{Figures, Told, figures};
-use self::page::Page;
-use super::Global;
-use super::connection::{Call, Servers};
-use super::exit::{Code, Failure};
-use super::output::{self, Format};
-use super::status::status_within;
 use crate::clock;
 use crate::limits::HEALTH_LOOK_WITHIN;
+use crate::operations::cli::Global;
+use crate::operations::cli::cluster::status::status_within;
+use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Format};
 use crate::proto::admin::GetMetricsRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
+use page::Page;
+use stats::{Figures, Told, figures};
 
 /// Looks whose speed is drawn: more than a screen is wide.
 const SPEEDS_MAX: usize = 500;
@@ -37,7 +37,7 @@ const SPEEDS_MAX: usize = 500;
 const KEY_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
-pub(super) struct TopArgs {
+pub(crate) struct TopArgs {
     /// How far apart two looks are
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_every)]
     every: Duration,
@@ -49,7 +49,7 @@ pub(super) struct TopArgs {
     plain: bool,
 }
 
-pub(super) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> {
     let looks = Looks { global, args, before: ask_all(global).await, speeds: VecDeque::new(), done: 0 };
     let is_person =
         io::stdin().is_terminal() && io::stdout().is_terminal() && std::env::var_os("TERM").is_some_and(|t| t != "dumb");

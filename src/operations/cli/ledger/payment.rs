@@ -3,15 +3,16 @@
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use super::connection::Call;
-use super::exit::Failure;
-use super::output::{self, Format, Record};
-use super::{Global, list};
+use super::list;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output::{self, Format, Record};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{GetPaymentRequest, Payment, RefundReason};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum PaymentCommand {
+pub(crate) enum PaymentCommand {
     /// One payment: which order it is for, and whether that has its stamps or the money is owed back, and why
     Get(PaymentArgs),
     /// All payments, or those that a filter names, and what became of them; by gateway and id, as of one moment
@@ -20,7 +21,7 @@ pub(super) enum PaymentCommand {
 
 /// A payment by its name, which the lists show as one word.
 #[derive(Debug, Clone, Args)]
-pub(super) struct PaymentArgs {
+pub(crate) struct PaymentArgs {
     /// The gateway and its id of the payment, as two words, or as one with a slash, as lists show it: midtrans/p-1
     #[arg(value_names = ["GATEWAY", "PAYMENT_ID"], num_args = 1..=2, required = true)]
     payment: Vec<String>,
@@ -28,14 +29,14 @@ pub(super) struct PaymentArgs {
 
 impl PaymentArgs {
     /// Gateway and payment id. What is missing is left empty: the node says what it must be.
-    pub(super) fn name(&self) -> (String, String) {
+    pub(crate) fn name(&self) -> (String, String) {
         let name = self.payment.join("/");
         let (gateway, payment_id) = name.split_once('/').unwrap_or((&name, ""));
         (gateway.to_owned(), payment_id.to_owned())
     }
 }
 
-pub(super) async fn run(global: &Global, command: PaymentCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), Failure> {
     match command {
         PaymentCommand::Get(args) => get(global, &args).await,
         PaymentCommand::List(args) => list::payments(global, args).await,
@@ -63,10 +64,10 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "recorded_at_ms", "state", "refund_idr", "reason"];
+pub(crate) const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "recorded_at_ms", "state", "refund_idr", "reason"];
 
 /// `state` in the words that `--state` takes.
-pub(super) fn describe(format: Format, payment: Payment) -> Record {
+pub(crate) fn describe(format: Format, payment: Payment) -> Record {
     let name = payment.name.unwrap_or_default();
     let refund = payment.refund.as_ref();
     let state = match refund {
@@ -86,7 +87,7 @@ pub(super) fn describe(format: Format, payment: Payment) -> Record {
 }
 
 /// Why money is owed back: a sentence for people, for programs the name that the metrics have.
-pub(super) fn reason(format: Format, reason: RefundReason) -> Value {
+pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
     if format != Format::Table {
         return super::order::short_name(reason.as_str_name(), "REFUND_REASON_");
     }

@@ -3,19 +3,19 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::Failure;
 use super::order::describe_receipt;
-use super::output::{self, Format, Record, rupiah};
-use super::pages::{self, Page, page_size};
 use super::payment::{PaymentArgs, reason};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::Failure;
+use crate::operations::cli::output::{self, Format, Record, rupiah};
+use crate::operations::cli::pages::{self, Page, page_size};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListRefundsDueRequest, SettleRefundRequest};
 use crate::proto::v1::Refund;
 
 #[derive(Debug, Subcommand)]
-pub(super) enum RefundCommand {
+pub(crate) enum RefundCommand {
     /// Which payments have no stamps, and why: what is owed back and not paid out yet, oldest first, and the sum of it
     ///
     /// Before paying back for "no such order", find the payment and its amount in the gateway's books: a signed notice can be
@@ -33,7 +33,7 @@ pub(super) enum RefundCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct SettleArgs {
+pub(crate) struct SettleArgs {
     #[command(flatten)]
     payment: PaymentArgs,
     /// What was paid out, in whole rupiah: it must be what is owed
@@ -46,7 +46,7 @@ pub(super) struct SettleArgs {
 
 const COLUMNS: [&str; 5] = ["payment", "order_id", "amount_idr", "due_at_ms", "reason"];
 
-pub(super) async fn run(global: &Global, command: RefundCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: RefundCommand) -> Result<(), Failure> {
     match command {
         RefundCommand::List { limit } => list(global, limit).await,
         RefundCommand::Settle(args) => settle(global, args).await,

@@ -6,17 +6,17 @@ use clap::{Args, Subcommand};
 use futures_util::future::join_all;
 use serde_json::json;
 
-use super::Global;
-use super::connection::{Call, Servers};
-use super::exit::{Code, Failure};
-use super::output::{self, Record};
 use crate::limits::LOG_FILTER_FOR_MAX;
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record};
 use crate::operations::telemetry::LogFilter;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 use crate::proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum LogLevelCommand {
+pub(crate) enum LogLevelCommand {
     /// What each node's log lets through now, and when it goes back to what is configured
     Show,
     /// Let other lines through for a time, on each node that --admin names
@@ -26,7 +26,7 @@ pub(super) enum LogLevelCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct SetArgs {
+pub(crate) struct SetArgs {
     /// off, error, warn, info, debug or trace for stampede's own lines; `debug,openraft=info` also hears a library
     filter: LogFilter,
     /// How long; then the log is as configured again
@@ -34,7 +34,7 @@ pub(super) struct SetArgs {
     within: Duration,
 }
 
-pub(super) async fn run(global: &Global, command: &LogLevelCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<(), Failure> {
     let set = match command {
         LogLevelCommand::Show => None,
         LogLevelCommand::Set(args) => {

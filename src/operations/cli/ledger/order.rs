@@ -6,11 +6,11 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::Global;
-use super::connection::Call;
-use super::exit::{Code, Failure};
-use super::output::{self, Record, rupiah};
 use super::{list, void};
+use crate::operations::cli::Global;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record, rupiah};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{
     CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome, PlaceOrderRequest,
@@ -18,7 +18,7 @@ use crate::proto::v1::{
 };
 
 #[derive(Debug, Subcommand)]
-pub(super) enum OrderCommand {
+pub(crate) enum OrderCommand {
     /// Order stamps: they are kept for the order until it is paid, or its time is up
     Place(PlaceArgs),
     /// Note that the money for an order came, which gives it its stamps
@@ -43,7 +43,7 @@ pub(super) enum OrderCommand {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct PlaceArgs {
+pub(crate) struct PlaceArgs {
     /// Code of the series that the stamps are of, such as CPN: see `stampede series list`
     #[arg(long)]
     series: String,
@@ -62,7 +62,7 @@ pub(super) struct PlaceArgs {
 const MANUAL: &str = "manual";
 
 #[derive(Debug, Args)]
-pub(super) struct PayArgs {
+pub(crate) struct PayArgs {
     /// As `order place` told it
     order_id: Uuid,
     /// What came, in whole rupiah; what the order costs if not given
@@ -80,7 +80,7 @@ pub(super) struct PayArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct GetArgs {
+pub(crate) struct GetArgs {
     /// As `order place` told it
     order_id: Uuid,
     /// What the asked node has applied, at once, even without a leader
@@ -88,7 +88,7 @@ pub(super) struct GetArgs {
     stale: bool,
 }
 
-pub(super) async fn run(global: &Global, command: OrderCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Failure> {
     let record = match command {
         OrderCommand::Place(args) => place(global, args).await?,
         OrderCommand::Pay(args) => pay(global, args).await?,
@@ -188,7 +188,7 @@ fn only_payment(order: &Order) -> Result<String, Failure> {
     }
 }
 
-pub(super) async fn get(global: &Global, order_id: Uuid, is_stale: bool) -> Result<GetOrderResponse, Failure> {
+pub(crate) async fn get(global: &Global, order_id: Uuid, is_stale: bool) -> Result<GetOrderResponse, Failure> {
     let consistency = if is_stale { ReadConsistency::Stale } else { ReadConsistency::Linearizable };
     let message = GetOrderRequest { order_id: order_id.to_string(), consistency: consistency.into() };
     let call = Call::read("reading the order");
@@ -234,7 +234,7 @@ fn describe_serials(serials: Option<SerialRange>) -> Record {
     ]
 }
 
-pub(super) fn describe_receipt(receipt: Option<Receipt>) -> Record {
+pub(crate) fn describe_receipt(receipt: Option<Receipt>) -> Record {
     let receipt = receipt.unwrap_or_default();
     let position = receipt.position.unwrap_or_default();
     vec![
@@ -246,7 +246,7 @@ pub(super) fn describe_receipt(receipt: Option<Receipt>) -> Record {
 }
 
 /// `ORDER_STATE_ISSUED` is `issued`.
-pub(super) fn short_name(name: &str, prefix: &str) -> Value {
+pub(crate) fn short_name(name: &str, prefix: &str) -> Value {
     json!(name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase())
 }
 

@@ -19,13 +19,13 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::Global;
-use super::exit::{Code, Failure};
-use super::output::{self, Record};
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_PAUSE, WEBHOOK_BODY_BYTES_MAX};
+use crate::operations::cli::Global;
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
-pub(super) enum WebhookCommand {
+pub(crate) enum WebhookCommand {
     /// Send the notices of a file, one after another, as the gateways would; one that was taken before changes nothing
     ///
     /// Each line is shown with the name that the ledger has for its payment. Exit code 12 if one was not taken.
@@ -79,7 +79,7 @@ impl Sendable {
     }
 }
 
-pub(super) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
+pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
     let unreadable = |error: std::io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "name a file that can be read")

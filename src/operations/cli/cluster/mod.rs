@@ -1,5 +1,9 @@
 //! `init` and `leader`: a cluster is made, and who leads it.
 
+pub(super) mod drain;
+pub(super) mod member;
+pub(super) mod status;
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
@@ -9,10 +13,10 @@ use super::Global;
 use super::connection::{Call, Servers};
 use super::exit::{Code, Failure};
 use super::output;
-use super::status::status_of;
 use crate::limits::HEALTH_LOOK_PAUSE;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest};
+use status::status_of;
 
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
