@@ -10,7 +10,6 @@ use futures_util::StreamExt;
 use tokio::sync::watch;
 
 use crate::client::Way;
-use crate::hash::Set;
 use crate::history::{
     HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record, RefundSeen,
     Request, Text,
@@ -19,6 +18,7 @@ use crate::limits;
 use crate::scenario::Share;
 use crate::traffic::Market;
 use crate::traffic::persist::Wish;
+use crate::util::hash::Set;
 
 /// One refund in so many is first told with a wrong amount, and one told again, and otherwise, after it was settled.
 const ON_PURPOSE_ONE_IN: u32 = 50;

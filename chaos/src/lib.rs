@@ -9,24 +9,22 @@
 //!   comments, the serial code from its specification: a mistake of the system cannot hide in code that both share.
 //! - A way to judge that needs the cluster. [`recheck`] works from the files of a run's folder alone.
 
-// They panic when their reader has gone: see `say`.
+// They panic when their reader has gone: see `util::print`.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod aliases;
 pub mod auditor;
 pub mod checks;
 pub mod clerk;
 pub mod client;
 pub mod cluster;
 pub mod collect;
-pub mod crowd;
 pub mod damage;
 pub mod disk;
 pub mod doctor;
 pub mod drill;
 pub mod evidence;
 pub mod faults;
-pub mod figures;
-pub mod hash;
 pub mod heal;
 pub mod history;
 pub mod interrupt;
@@ -47,13 +45,16 @@ pub mod report;
 pub mod resources;
 pub mod run;
 pub mod runs;
-mod say;
 pub mod scenario;
 pub mod serial_code;
 pub mod shrink;
 pub mod suite;
 pub mod traffic;
 pub mod undo;
+pub mod util;
 pub mod verdict;
 pub mod view;
 mod words;
+
+#[doc(hidden)]
+pub use aliases::root::*;

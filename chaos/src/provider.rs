@@ -11,11 +11,11 @@ use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
 use crate::client::{Answer, Beside, Call};
-use crate::crowd::Crowd;
 use crate::history::{HistoryClosed, Outcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
 use crate::traffic::Market;
 use crate::traffic::charge::Charge;
 use crate::traffic::persist::{Open, Pause, retry_of};
+use crate::util::task_group::Crowd;
 
 /// Deliveries at once: far above what any scenario makes.
 const DELIVERIES_MAX: u32 = 1 << 20;

@@ -9,8 +9,8 @@ use smallvec::SmallVec;
 use super::idempotence::NaturalId;
 use super::{Case, Finding};
 use crate::evidence::Op;
-use crate::hash::{Map, Set};
 use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, Request, Text};
+use crate::util::hash::{Map, Set};
 
 #[must_use]
 pub fn provider_and_ledger_agree(case: &Case) -> Finding {

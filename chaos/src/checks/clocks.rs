@@ -7,13 +7,13 @@
 //! An order that never expires keeps its stamps from everybody else. So at the end none may wait whose time was over long before, by
 //! the ledger's time or by the tool's, while the cluster took writes.
 
-use super::timeline::MS;
 use super::{Case, Finding, NaturalId};
 use crate::evidence::Scan;
-use crate::hash::Set;
 use crate::history::{OrderId, OrderSeen, OrderState, Phase};
 use crate::limits;
 use crate::model::{Answer, order_text};
+use crate::util::hash::Set;
+use crate::util::stats::MS;
 
 #[must_use]
 pub fn orders_expire_in_time(case: &Case) -> Finding {

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Evidence, Finding};
-use crate::hash::Set;
 use crate::history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
 use crate::scenario::{FaultKind, Required};
+use crate::util::hash::Set;
 
 #[must_use]
 pub fn faults_landed(evidence: &Evidence) -> Finding {

@@ -8,10 +8,10 @@
 
 use std::ops::RangeInclusive;
 
-use super::timeline::MS;
 use super::{Evidence, Finding, raft};
 use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultKind, Hurt};
+use crate::util::stats::MS;
 
 /// The protocol's own exit codes (`cluster-config/README.md`): what is on the disk is damaged, or does not fit together.
 const CORRUPT: i32 = 21;

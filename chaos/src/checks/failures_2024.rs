@@ -8,13 +8,14 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::idempotence::NaturalId;
-use super::timeline::{self, Acknowledged, MS};
+use super::timeline::{self, Acknowledged};
 use super::{Case, Evidence, Finding, ObjectiveResults, Replay, Violation, lateness};
 use crate::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
-use crate::hash::Map;
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
 use crate::model::{Answer, order_text};
 use crate::scenario::FailureOf2024;
+use crate::util::hash::Map;
+use crate::util::stats::MS;
 
 /// Calls of a kind that must have been tried before it counts as unreachable.
 const TRIED_MIN: usize = 20;

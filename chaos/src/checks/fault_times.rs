@@ -15,10 +15,11 @@ use serde::{Deserialize, Serialize};
 
 use super::Evidence;
 use super::recovery::{self, WINDOW_NS};
-use super::timeline::{self, Acknowledged, MS};
+use super::timeline::{self, Acknowledged};
 use crate::evidence::Ended;
-use crate::figures::{Spread, ms};
 use crate::history::{FaultStage, NodeRole, Text};
+use crate::util::stats::MS;
+use crate::util::stats::{Spread, ms};
 
 /// The look for a quick second moves on by so much: how exact *recovered* is.
 const STEP_NS: u64 = 100 * MS;

@@ -12,8 +12,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::{Evidence, Finding};
-use crate::figures::{float, grouped, percentile};
 use crate::history::{Footprint, Phase};
+use crate::util::stats::{float, grouped, percentile};
 
 /// Samples that a third needs for its median to mean something.
 const SAMPLES_MIN: usize = 5;

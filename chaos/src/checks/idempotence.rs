@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use crate::hash::Map;
+use crate::util::hash::Map;
 
 use super::{Case, Evidence, Finding};
 use crate::evidence::{Moment, Op};

@@ -2,12 +2,12 @@
 
 use super::{Case, Evidence, Finding};
 use crate::evidence::{Listed, Op, Page, Scan, ScanRecords};
-use crate::hash::Map;
 use crate::history::{
     OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Read, ReadAnswer, RefundReason,
     RefundSeen, Request, WriteAnswer, Written,
 };
 use crate::model::order_text;
+use crate::util::hash::Map;
 
 /// The op number of a sighting in a scan.
 const IN_A_SCAN: u64 = 0;

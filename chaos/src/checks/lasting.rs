@@ -6,11 +6,12 @@
 
 use std::ops::Range;
 
-use super::timeline::{Acknowledged, MS, arrivals_end, arrivals_start};
+use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{Evidence, Finding, lateness, recovery};
 use crate::evidence::{Asked, Known, Moment};
-use crate::hash::Map;
 use crate::history::{FaultStage, Purpose};
+use crate::util::hash::Map;
+use crate::util::stats::MS;
 
 /// Of the share that was served in time before.
 const SERVED_AGAIN: f64 = 0.95;

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::Evidence;
-use super::timeline::MS;
 use crate::history::Purpose;
 use crate::limits;
+use crate::util::stats::MS;
 
 /// Why what was seen in `window` may be the tool's doing, or the machine's.
 pub(super) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {

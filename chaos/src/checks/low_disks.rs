@@ -83,8 +83,9 @@ mod tests {
     use super::*;
     use crate::checks::made;
     use crate::checks::recovery::bounded_recovery;
-    use crate::checks::timeline::{MS, windows};
+    use crate::checks::timeline::windows;
     use crate::history::{Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer};
+    use crate::util::stats::MS;
 
     fn order(times_ms: [u64; 2], reason: &str) -> Moment {
         Moment::of(&made::call(1, times_ms.map(|ms| ms * MS), made::place(3), Outcome::NotDone { reason: reason.into() }))

@@ -2,8 +2,8 @@
 
 use super::{Case, Evidence, Finding, Replay};
 use crate::evidence::ScanRecords;
-use crate::hash::Map;
 use crate::history::{LedgerTotals, OrderState, PaymentOutcome, wire};
+use crate::util::hash::Map;
 
 /// What the records of each scan sum to, by node; the policy's version apart.
 #[derive(Debug, Default)]

@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 
 use super::lateness::{share_on_time, tool_was_late};
 use super::shedding::payments_are_let_in;
-use super::timeline::MS;
 use super::{Evidence, Finding};
 use crate::evidence::{Asked, Known, Moment};
-use crate::figures::tenths;
 use crate::history::{Phase, Purpose};
 use crate::limits;
+use crate::util::stats::MS;
+use crate::util::stats::tenths;
 
 /// Share of the surge that is not counted.
 const SETTLING_PARTS: u64 = 4;

@@ -6,10 +6,11 @@ use std::iter::once;
 use std::ops::Range;
 
 use super::Evidence;
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, without_majority};
+use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
 use crate::evidence::Moment;
 use crate::history::{FaultEvent, FaultStage, Purpose};
 use crate::scenario::FaultKind;
+use crate::util::stats::MS;
 
 /// Times in which somebody waited for longer than `bounds.first_success` and no write succeeded, each with the last fault before it.
 ///

@@ -2,7 +2,7 @@
 //! and purged only over a restart; purged ≤ snapshot ≤ applied ≤ committed ≤ last. Committed entries never change, as far
 //! as the exported log shows an entry more than once; where it does not, the digests of V13 speak for the entries.
 
-use crate::hash::Map;
+use crate::util::hash::Map;
 
 use super::lost_disks::Losses;
 use super::{Case, Evidence, Finding};

@@ -1,6 +1,6 @@
 //! How far the log was known to reach, over time: each answer that names an index shows that it was committed by then.
 
-use crate::hash::Map;
+use crate::util::hash::Map;
 
 #[derive(Debug)]
 pub struct Reach {

@@ -3,10 +3,10 @@
 use super::Finding;
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
 use crate::evidence::{Common, Links, ScanSorter, Scanned};
-use crate::hash::Set;
 use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
 use crate::model::{Ledger, Order, Series, order_text, series_code};
 use crate::proto::admin::{self, ScanHeader};
+use crate::util::hash::Set;
 
 /// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there. Of a scan that cannot be read to
 /// its end nothing is said: it is a gap of the evidence.

@@ -11,12 +11,13 @@ use std::ops::Range;
 
 use super::damage::SIGKILL;
 use super::lateness::tool_was_late;
-use super::timeline::{Acknowledged, MS, Window, arrivals_end, arrivals_start, windows, without_majority};
+use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, windows, without_majority};
 use super::{Evidence, Finding, low_disks, pauses};
 use crate::evidence::{Known, Moment};
-use crate::figures::percentile;
 use crate::history::{Bounds, FaultStage, ProcessStep, Purpose};
 use crate::scenario::{FaultKind, Hurt};
+use crate::util::stats::MS;
+use crate::util::stats::percentile;
 
 /// Width of a latency window.
 pub(super) const WINDOW_NS: u64 = 1_000 * MS;

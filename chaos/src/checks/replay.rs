@@ -11,10 +11,10 @@ use super::watched::Watch;
 use super::{Finding, reads, records};
 use crate::evidence::reads::ReadAt;
 use crate::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
-use crate::hash::Map;
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use crate::serial_code::SerialCodes;
+use crate::util::hash::Map;
 
 /// Entries go from thread to thread when they have so many commands together.
 const HANDED_COMMANDS: usize = 512;

@@ -1,6 +1,6 @@
 //! V13: replicas have the same digest at the same index, and their records are what their digests say.
 
-use crate::hash::{Map, Set};
+use crate::util::hash::{Map, Set};
 
 use super::{Evidence, Finding};
 

@@ -5,7 +5,7 @@
 //! clock, so a refusal for want of stock and an expiry are allowed to happen at any time. Searched are all orders with an
 //! unknown call and one in a hundred of the rest.
 
-use crate::hash::{Map, Set};
+use crate::util::hash::{Map, Set};
 
 use super::Finding;
 use crate::evidence::Op;

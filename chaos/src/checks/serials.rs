@@ -6,9 +6,9 @@ use smallvec::SmallVec;
 
 use super::{Case, Finding};
 use crate::evidence::{Listed, Op, Page};
-use crate::hash::{Map, Set};
 use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
 use crate::model::{order_text, series_text};
+use crate::util::hash::{Map, Set};
 
 /// The op number of a sighting in a scan.
 const IN_A_SCAN: u64 = 0;

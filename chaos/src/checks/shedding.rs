@@ -10,9 +10,9 @@
 //!
 //! A payment that waited in vain is told so after its time; for it an order counts that came later and was answered before.
 
-use super::timeline::MS;
 use super::{Evidence, Finding};
 use crate::evidence::{Asked, Known, Moment};
+use crate::util::stats::MS;
 
 /// From when an order is sent until a payment behind it is turned away. In so short a time nobody sends a node the commands between
 /// the two bounds: with the 38,000 of this system it would take 150,000 a second, thirty times its peak; with the 13,000 between orders and

@@ -2,7 +2,7 @@
 
 use super::{Evidence, Finding, sessions, witness};
 use crate::evidence::{Asked, Known, Moment};
-use crate::hash::Map;
+use crate::util::hash::Map;
 
 /// The highest index so far, and the op that was answered with it; (0, 0): none.
 type Floor = (u64, u32);

@@ -5,12 +5,11 @@ use std::ops::Range;
 
 use super::Evidence;
 use crate::evidence::{Asked, Ended, Moment, Op};
-use crate::hash::Map;
 use crate::history::{FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request, Text};
 use crate::scenario::{FaultKind, Hurt};
+use crate::util::hash::Map;
+pub use crate::util::stats::MS;
 
-/// Nanoseconds of a millisecond.
-pub const MS: u64 = 1_000_000;
 /// A pause belongs to a kill if it begins within so long after it.
 const PAUSE_HORIZON_NS: u64 = 10_000 * MS;
 

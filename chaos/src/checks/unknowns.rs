@@ -1,13 +1,13 @@
 //! V12: every unknown becomes known within a bound after the heal, by asking with the id that the caller holds; and what the
 //! tool was told is not there, never comes.
 
-use crate::hash::{Map, Set};
+use crate::util::hash::{Map, Set};
 
 use super::idempotence::NaturalId;
-use super::timeline::MS;
 use super::{Case, Finding};
 use crate::evidence::{Command, Op};
 use crate::history::{OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
+use crate::util::stats::MS;
 
 /// What answers the question "what became of it?".
 #[derive(PartialEq, Eq, Hash)]

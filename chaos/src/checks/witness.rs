@@ -9,8 +9,8 @@
 use super::differences::answer_difference;
 use super::{Case, Evidence, Finding, Replay, search};
 use crate::evidence::Command;
-use crate::hash::Map;
 use crate::history::{Outcome, Place, ReadAnswer, Written};
+use crate::util::hash::Map;
 use crate::words;
 
 pub(super) fn finding() -> Finding {

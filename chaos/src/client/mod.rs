@@ -27,13 +27,13 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::crowd::Crowd;
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
 use crate::limits;
 use crate::network::Door;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;
+use crate::util::task_group::Crowd;
 
 pub use classify::outcome_of_status;
 use stream::Stream;

@@ -315,8 +315,8 @@ mod tests {
 
     use super::*;
     use crate::client::Way;
-    use crate::crowd::Crowd;
     use crate::history::{HistoryReader, HistoryWriter, Purpose, Request, RunClock};
+    use crate::util::task_group::Crowd;
 
     /// A stream that sent one batch of two commands, and its history.
     struct Fixture {

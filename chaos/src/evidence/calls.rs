@@ -13,12 +13,12 @@ use super::lots::{Listed, Page, Piece};
 use super::moment::{is_acknowledged, shown_index};
 use super::reads::Shelves;
 use super::spill::Sorter;
-use crate::hash::Map;
 use crate::history::{
     HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record,
     Request, Return, WriteAnswer, Written,
 };
 use crate::limits;
+use crate::util::hash::Map;
 
 /// Ops are numbered from 1 without a gap, but for those that a torn history lacks.
 const NUMBERS_LOST_MAX: usize = 1 << 20;
@@ -262,9 +262,9 @@ impl<'a> Calls<'a> {
 
 /// Calls of batches whose answers have no room left for their codes: the codes of a batch's commands are printed in their order,
 /// all of an issue or none.
-fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::hash::Set<u32> {
+fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set<u32> {
     batched.sort_unstable();
-    let mut beyond = crate::hash::Set::default();
+    let mut beyond = crate::util::hash::Set::default();
     for batch in batched.chunk_by(|one, two| one.0 == two.0) {
         let mut room = limits::ANSWER_CODES_MAX;
         for (_, nth, quantity) in batch {

@@ -8,8 +8,8 @@ use std::path::Path;
 
 use rustc_hash::FxBuildHasher;
 
-use crate::hash::{Map, Set};
 use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
+use crate::util::hash::{Map, Set};
 
 /// Look-ups that are made together. The table is in no cache, and a processor waits for the memory of many at once only in a short loop.
 pub(super) const AT_ONCE: usize = 256;

@@ -7,10 +7,10 @@ use std::ops::Range;
 use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
 use super::spill::{Loaded, Sorted};
-use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use crate::history::{OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request};
 use crate::model::Reply;
+use crate::util::hash::Map;
 
 /// Bytes of a history that make a lot: few, for a dozen checks go over it, which should find it in the processor's cache.
 const HISTORY_BYTES: u64 = 256 << 10;

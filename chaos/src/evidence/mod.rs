@@ -17,11 +17,11 @@ pub mod spill;
 use std::collections::BTreeMap;
 use std::io;
 
-use crate::hash::{Map, Set};
 use crate::history::{
     FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use crate::model::Log;
+use crate::util::hash::{Map, Set};
 
 pub use ahead::ahead;
 pub use call::{Answered, Op};

@@ -9,7 +9,6 @@ use super::Evidence;
 use super::ahead::ahead;
 use super::links::{AT_ONCE, Links};
 use super::spill::{Sorted, Sorter};
-use crate::hash::Map;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
 use crate::history::{
     DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, PolicySeen, RefundSeen, RunFolder, StampingSeen,
@@ -17,6 +16,7 @@ use crate::history::{
 };
 use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
+use crate::util::hash::Map;
 
 /// One replica, but for its orders and what hangs on them: those are in the lots.
 #[derive(Debug, Clone)]

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::log::LoggedCommand;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::hash::{Map, Table};
 use crate::history::{
     Digest, LedgerTotals, OrderId, OrderState, PaymentName, PaymentOutcome, Place, RefundReason, Request, SeriesCode, Text,
 };
+use crate::util::hash::{Map, Table};
 
 #[derive(Debug, Clone)]
 pub struct Series {

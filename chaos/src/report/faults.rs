@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::checks::fault_times::{FaultTimes, KindTimes, by_kind};
-use crate::figures::{Spread, duration, moment};
+use crate::util::stats::{Spread, duration, moment};
 
 /// Shown before and after a fault by whoever follows its link, milliseconds.
 const MARGIN_MS: f64 = 2_000.0;

@@ -6,8 +6,8 @@ use super::over_time::row;
 use super::plot::{self, HEIGHT};
 use crate::checks::Evidence;
 use crate::checks::fault_times::FaultTimes;
-use crate::figures::{duration, float, moment, ms};
 use crate::history::{FaultStage, NodeRole, Phase};
+use crate::util::stats::{duration, float, moment, ms};
 
 /// A stretch of time on a lane, milliseconds since the start of the run.
 struct Bar {

@@ -6,10 +6,11 @@ use super::lanes;
 use super::plot::{self, Curves, Line, Scale};
 use crate::checks::Evidence;
 use crate::checks::fault_times::FaultTimes;
-use crate::checks::timeline::{Acknowledged, MS};
+use crate::checks::timeline::Acknowledged;
 use crate::evidence::{Ended, Moment};
-use crate::figures::{float, ms, percent, percentile};
 use crate::history::Purpose;
+use crate::util::stats::MS;
+use crate::util::stats::{float, ms, percent, percentile};
 use crate::verdict::is_answered;
 
 /// Widths of a slice, milliseconds; the first of which a run needs no more than [`SLICES_MAX`] is taken.

@@ -6,7 +6,7 @@
 
 use maud::{Markup, html};
 
-use crate::figures::{float, tenths};
+use crate::util::stats::{float, tenths};
 
 /// Of every drawing, in its own units.
 pub(super) const HEIGHT: f64 = 1_000.0;

@@ -7,8 +7,8 @@ use maud::{Markup, html};
 use crate::checks::Finding;
 use crate::evidence::pointed::places;
 use crate::evidence::{Op, Pointed};
-use crate::figures::{moment, ms, wall_time};
 use crate::model::Entry;
+use crate::util::stats::{moment, ms, wall_time};
 use crate::words;
 
 /// Commands of an entry that are shown beside those that calls point at.

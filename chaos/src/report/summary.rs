@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::checks::{Evidence, Finding};
-use crate::figures::{duration, float, grouped, wall_time};
+use crate::util::stats::{duration, float, grouped, wall_time};
 use crate::verdict::{Pause, Ruling, Verdict};
 
 pub(super) fn banner(verdict: &Verdict) -> Markup {

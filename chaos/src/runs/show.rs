@@ -9,8 +9,8 @@ use super::{Format, PastRun};
 use crate::checks::Finding;
 use crate::checks::fault_times::{FaultTimes, by_kind};
 use crate::checks::overload::Goodput;
-use crate::figures::{Spread, duration, moment, wall_time};
 use crate::limits;
+use crate::util::stats::{Spread, duration, moment, wall_time};
 use crate::verdict::{Pause, Verdict};
 
 /// Violations of one invariant that are printed; `report.html` has more.

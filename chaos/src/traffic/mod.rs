@@ -15,13 +15,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::client::Client;
-use crate::crowd::Crowd;
 use crate::history::{HistoryClosed, Request};
 use crate::limits;
 use crate::provider::Provider;
 use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
 use crate::serial_code::SerialCodes;
+use crate::util::task_group::Crowd;
 
 pub use gauges::Gauges;
 

@@ -13,11 +13,12 @@ use crate::checks::failures_2024::{Failure2024, failures_2024};
 use crate::checks::fault_times::{FaultTimes, fault_times};
 use crate::checks::growth::{Growth, growths};
 use crate::checks::overload::{Goodput, goodput};
-use crate::checks::timeline::{self, Acknowledged, MS};
+use crate::checks::timeline::{self, Acknowledged};
 use crate::checks::{Evidence, Finding, OfLots, Replay, coverage};
 use crate::evidence::{Ended, Moment};
-use crate::figures::{Spread, float, ms, percent, percentile, tenths};
 use crate::history::{Phase, Purpose, Sizing};
+use crate::util::stats::MS;
+use crate::util::stats::{Spread, float, ms, percent, percentile, tenths};
 
 pub use gate::{FailOn, Objectives};
 

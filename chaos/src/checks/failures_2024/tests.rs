@@ -4,13 +4,13 @@ use super::*;
 use crate::checks::made::{
     AMOUNT_IDR, ORDER, at, call, lot, name, of_case, order, pay, payment, records, refund, scan, unknown, written,
 };
-use crate::checks::timeline::MS;
 use crate::history::{
     FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
     RunFacts, StampingSeen, Written,
 };
 use crate::model::Reply;
 use crate::scenario::FaultKind;
+use crate::util::stats::MS;
 
 /// How often each was tried and how often it happened.
 type Tally = (u64, u64);

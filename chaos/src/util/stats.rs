@@ -4,7 +4,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::timeline::MS;
+/// Nanoseconds in a millisecond.
+pub const MS: u64 = 1_000_000;
 
 /// Exact below 2^53.
 #[expect(clippy::cast_precision_loss, reason = "figures for people")]

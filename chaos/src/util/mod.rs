@@ -1,0 +1,6 @@
+//! Small helpers that depend on nothing else in this crate.
+
+pub mod hash;
+pub(super) mod print;
+pub mod stats;
+pub mod task_group;
