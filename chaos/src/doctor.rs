@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, ensure};
 
 use crate::cluster::DRILL_CONTROLS;
-use crate::disk;
 use crate::history::folder::DRILLS;
-use crate::network;
-use crate::resources::probe;
+use crate::host::disk;
+use crate::host::network;
+use crate::host::resources::probe;
 use crate::say;
 use crate::scenario::{self, BUILT_IN, Scenario};
 use crate::verdict::Exit;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 
 use crate::history::folder::DRILLS;
+use crate::host::undo::{self, Confirmed, Healed};
 use crate::limits;
 use crate::say;
-use crate::undo::{self, Confirmed, Healed};
 use crate::verdict::Exit;
 
 /// Of one run's folder, or of every run in a folder of runs. One whose tool is at work is left alone; one that cannot be healed does
@@ -74,7 +74,7 @@ fn entries(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo::{Journal, Undo};
+    use crate::host::undo::{Journal, Undo};
 
     #[test]
     fn of_a_folder_of_runs_each_is_healed_that_nobody_works_on() {

@@ -12,9 +12,11 @@ use std::time::UNIX_EPOCH;
 
 use clap::Parser;
 use cli::{Cli, Command, RunArguments, ShrinkArguments};
-use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data, watchdog};
+use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
 use stampede_chaos::drill::drill_failing_on;
 use stampede_chaos::history::{RunFacts, RunFolder};
+use stampede_chaos::host::undo::Confirmed;
+use stampede_chaos::host::watchdog;
 use stampede_chaos::interrupt::Interrupt;
 use stampede_chaos::planted;
 use stampede_chaos::progress::Live;
@@ -22,7 +24,6 @@ use stampede_chaos::run::{self, Options};
 use stampede_chaos::runs::{self, Format, PastRun};
 use stampede_chaos::scenario::Scenario;
 use stampede_chaos::shrink::{self, Failed};
-use stampede_chaos::undo::Confirmed;
 use stampede_chaos::verdict::Exit;
 use stampede_chaos::{doctor, heal, judge, plan_text, say, say_aside, suite, view};
 

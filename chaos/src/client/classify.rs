@@ -93,7 +93,7 @@ mod tests {
     use tonic_types::ErrorDetails;
 
     use super::*;
-    use crate::network::Door;
+    use crate::host::network::Door;
 
     fn status(code: Code, reason: &str, metadata: &[(&str, &str)]) -> Status {
         let metadata: HashMap<String, String> =

@@ -28,8 +28,8 @@ use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
+use crate::host::network::Door;
 use crate::limits;
-use crate::network::Door;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;

@@ -18,9 +18,9 @@ use sha2::{Digest, Sha512};
 
 use super::classify::{outcome_of_info, was_never_sent};
 use crate::history::{Outcome, PaymentOutcome, Place, Purpose, Receipt, Request, WriteAnswer, Written, wire};
+use crate::host::network::Door;
 use crate::limits;
 use crate::model::order_text;
-use crate::network::Door;
 use crate::proto::v1;
 
 /// What the gateways share with the nodes.

@@ -17,8 +17,8 @@ use tokio::time::{Instant, sleep};
 use super::ask_status;
 use super::file::Taken;
 use super::life::{Exit, Life};
+use crate::host::undo::{Journal, Recall, Undo};
 use crate::limits;
-use crate::undo::{Journal, Recall, Undo};
 
 /// Between two looks whether a killed node still answers.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
@@ -159,7 +159,7 @@ async fn wait_for_end(life: Life, begun: Instant) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo;
+    use crate::host::undo;
 
     fn line(words: &[&str]) -> Vec<String> {
         words.iter().map(|word| (*word).to_owned()).collect()

@@ -8,8 +8,8 @@ use toml::{Table, Value};
 
 use super::ports::Ports;
 use crate::client::{GatewaySecrets, NodeAddress};
+use crate::host::network::Door;
 use crate::limits;
-use crate::network::Door;
 use crate::scenario::merge;
 
 /// Within a node's own directory, or on its own disk.

@@ -13,10 +13,10 @@ use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 
 use crate::client::{GatewaySecrets, NodeAddress};
-use crate::network::{Direction, Door};
+use crate::host::network::{Direction, Door};
+use crate::host::undo::{Confirmed, Recall};
 use crate::scenario::{FaultKind, Hurt, Scenario, Share};
 use crate::serial_code::SerialCodes;
-use crate::undo::{Confirmed, Recall};
 
 /// A command line, and what takes it back.
 pub(super) type Taken = (Vec<String>, Recall);

@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 
 use super::commands::Runner;
 use super::file::Taken;
-use crate::network::Direction;
+use crate::host::network::Direction;
 
 pub struct Links {
     runner: Runner,
@@ -59,7 +59,7 @@ impl Links {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo::{Journal, Recall, left};
+    use crate::host::undo::{Journal, Recall, left};
 
     #[tokio::test]
     async fn a_link_is_cut_once_and_all_that_are_cut_are_joined() {

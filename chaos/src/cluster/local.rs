@@ -14,10 +14,10 @@ use tokio::runtime::Handle;
 
 use super::Binaries;
 use super::life::{Exit, Life};
-use crate::disk::Disk;
-use crate::network::Namespace;
-use crate::resources::Group;
-use crate::undo::{Identity, Journal, Undo};
+use crate::host::disk::Disk;
+use crate::host::network::Namespace;
+use crate::host::resources::Group;
+use crate::host::undo::{Identity, Journal, Undo};
 
 /// Where a node's files are, and what they say of where it is.
 pub(super) struct Files {

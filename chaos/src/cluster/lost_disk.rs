@@ -4,7 +4,7 @@
 use anyhow::{Context, ensure};
 
 use super::{Node, config};
-use crate::undo;
+use crate::host::undo;
 
 impl Node {
     /// Nothing is left in its data directory.

@@ -10,8 +10,8 @@ use tokio::time::timeout;
 
 use super::NotThere;
 use super::config::{Member, loopback};
+use crate::host::undo::{Identity, Journal, Undo};
 use crate::limits;
-use crate::undo::{Identity, Journal, Undo};
 
 pub struct MemberCommands {
     program: PathBuf,
@@ -88,7 +88,7 @@ impl MemberCommands {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo::left;
+    use crate::host::undo::left;
 
     /// Of a program that does this, whatever it is told: a shell takes `member` for a script of the folder in which it works.
     fn commands(script: &str) -> (tempfile::TempDir, MemberCommands) {

@@ -17,7 +17,6 @@ mod node;
 mod ports;
 mod program;
 mod remote;
-pub mod watchdog;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -26,17 +25,18 @@ use anyhow::{Context, bail};
 use tonic::transport::Channel;
 
 use crate::client::{GatewaySecrets, NodeAddress, channel};
-use crate::disk::Disk;
 use crate::history::{Recorder, RunFolder};
+use crate::host::disk::Disk;
+use crate::host::network::{self, Door, Network};
+use crate::host::resources::Group;
+use crate::host::undo::{Confirmed, Journal};
 use crate::limits;
-use crate::network::{self, Door, Network};
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole as WireRole};
 use crate::proto::drill::drill_service_client::DrillServiceClient;
-use crate::resources::Group;
 use crate::scenario::{BackEnd, Scenario};
-use crate::undo::{Confirmed, Journal};
 
+use crate::host::watchdog::Watchdog;
 pub use file::ClusterFile;
 pub use life::{Exit, UnexpectedExit};
 pub use links::Links;
@@ -45,7 +45,9 @@ pub use member_commands::MemberCommands;
 use node::Control;
 pub use node::{Clock, Node, NotThere};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
-use watchdog::Watchdog;
+
+#[doc(hidden)]
+pub use crate::aliases::cluster::*;
 
 pub type AdminClient = AdminServiceClient<Channel>;
 

@@ -18,14 +18,14 @@ use super::life::{Exit, Life, UnexpectedExit};
 use super::local::{self, Local};
 use super::{AdminClient, DrillClient, admin_client, ask_status, drill_client};
 use crate::client::{NodeAddress, channel};
-use crate::disk::Disk;
 use crate::history::{Footprint, Recorder};
+use crate::host::disk::Disk;
+use crate::host::resources::{Group, descriptors, footprint};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, TriggerSnapshotRequest};
 use crate::proto::drill::{ArmCrashPointRequest, SetClockRequest};
 use crate::proto::v1::VerifySerialRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::resources::{Group, descriptors, footprint};
 use crate::scenario::CrashPoint;
 
 /// The environment's name for a crash point of the system.

@@ -11,13 +11,13 @@ use super::commands::{Commands, Runner};
 use super::file::{ClusterFile, FoundNode};
 use super::links::Links;
 use super::node::Control;
-use super::watchdog::Watchdog;
 use super::{Cluster, Node};
 use crate::history::{Recorder, RunFolder};
+use crate::host::undo::Journal;
+use crate::host::watchdog::Watchdog;
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole};
 use crate::scenario::Scenario;
-use crate::undo::Journal;
 
 impl Cluster {
     /// Finds the nodes and asks none of them yet.

@@ -6,8 +6,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::{Strike, Target, cuts, target, until};
 use crate::cluster::Node;
 use crate::history::FaultStage;
+use crate::host::network::Direction;
 use crate::limits;
-use crate::network::Direction;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;
 

@@ -1,6 +1,6 @@
 //! Which directions between the nodes a fault of the network hits.
 
-use crate::network::Direction;
+use crate::host::network::Direction;
 use crate::scenario::FaultKind;
 
 /// `choice`: picks a follower, where one is wanted. `all`: in the order of their ids, which is also that of the ring.

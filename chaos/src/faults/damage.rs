@@ -9,8 +9,8 @@ use tokio::time::sleep;
 use super::{Strike, Target, kill};
 use crate::cluster::{Exit, Node};
 use crate::collect;
-use crate::damage::{Damage, tear};
 use crate::history::FaultStage;
+use crate::host::bit_flip::{Damage, tear};
 use crate::limits;
 use crate::scenario::FaultKind;
 

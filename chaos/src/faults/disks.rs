@@ -6,8 +6,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::{Strike, Target, kill, until};
 use crate::cluster::{Exit, Node};
-use crate::disk::Disk;
 use crate::history::{FaultStage, NodeRole, wire};
+use crate::host::disk::Disk;
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;

@@ -12,8 +12,8 @@ use super::disks::STORAGE_IO;
 use super::{LOOK_PAUSE, Strike, Target, until};
 use crate::cluster::{Exit, Node, NotThere};
 use crate::history::FaultStage;
+use crate::host::resources::Group;
 use crate::limits;
-use crate::resources::Group;
 use crate::scenario::Limit;
 
 /// Between two tries to leave a node no more memory than it is to have.

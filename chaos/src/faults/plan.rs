@@ -11,7 +11,7 @@ use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
 use crate::history::RequiredFault;
-use crate::network::Impairment;
+use crate::host::network::Impairment;
 use crate::scenario::{FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State};
 
 /// So that faults and buyers do not draw from the same numbers.

@@ -8,9 +8,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Node};
+use crate::host::resources::footprint::bytes_below;
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
-use crate::resources::footprint::bytes_below;
 use crate::scenario::{Guards, MoneyAtRisk};
 
 /// Returns the reason when a guard trips; never otherwise.

@@ -23,13 +23,13 @@ use anyhow::Context;
 use crate::cluster::{Cluster, Nodes};
 use crate::history::folder::DRILLS;
 use crate::history::{HistoryWriter, RunClock, RunFolder};
+use crate::host::undo;
 use crate::interrupt::Interrupt;
 use crate::limits;
 use crate::metrics;
 use crate::progress::{Live, Progress};
 use crate::scenario::Scenario;
 use crate::traffic::Gauges;
-use crate::undo;
 use crate::view::{self, Watched};
 
 /// For tasks that listen for late answers when a run ends.

@@ -10,7 +10,7 @@ pub struct Network {
     pub back_end: BackEnd,
 }
 
-/// As [`crate::network`] says.
+/// As [`crate::host::network`] says.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackEnd {

@@ -124,7 +124,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::client::{GatewaySecrets, NodeAddress};
     use crate::history::{HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock};
-    use crate::network::Door;
+    use crate::host::network::Door;
 
     /// The history of a market, to be read when the market is gone.
     pub(crate) struct OnFile {

@@ -11,7 +11,7 @@ use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Sparkline, Table};
 
 use super::model::{Light, Model, NodeRow, NodeState, Shows};
 use crate::history::NodeRole;
-use crate::network::Passage;
+use crate::host::network::Passage;
 
 /// Of a run, in their order.
 const PHASES: [&str; 9] = ["start", "warm-up", "faults", "heal", "ask", "drain", "scan", "stop", "end"];

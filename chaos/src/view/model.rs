@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::history::NodeRole;
-use crate::network::{Direction, Passage};
+use crate::host::network::{Direction, Passage};
 
 /// Seconds that the two curves show.
 pub const CURVE_SECONDS: usize = 60;

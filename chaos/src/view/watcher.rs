@@ -9,7 +9,7 @@ use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, Said, Traff
 use crate::cluster::Cluster;
 use crate::faults;
 use crate::history::{FaultEvent, FaultStage, Recorder, wire};
-use crate::network::{Direction, Network, Passage};
+use crate::host::network::{Direction, Network, Passage};
 use crate::progress::Progress;
 use crate::proto::admin::GetStatusResponse;
 use crate::run::at_risk_idr;

@@ -1,7 +1,8 @@
 //! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
 
+use stampede_chaos::host::network;
 use stampede_chaos::util::{stats, task_group};
-use stampede_chaos::{checks, cluster, evidence, history, interrupt, network};
+use stampede_chaos::{checks, cluster, evidence, history, interrupt};
 
 use crate::support::rust_paths::any;
 

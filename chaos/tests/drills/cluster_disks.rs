@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use nix::fcntl::{FallocateFlags, fallocate};
 use stampede_chaos::cluster::{Cluster, Node};
-use stampede_chaos::disk::Disk;
 use stampede_chaos::history::HistoryWriter;
+use stampede_chaos::host::disk::Disk;
+use stampede_chaos::host::undo::{Confirmed, heal, scan};
 use stampede_chaos::scenario::Scenario;
-use stampede_chaos::undo::{Confirmed, heal, scan};
 use tokio::io::AsyncReadExt;
 
 use crate::support::requires::has_disks;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos::history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
-use stampede_chaos::undo::{Undo, left};
+use stampede_chaos::host::undo::{Undo, left};
 
 use crate::support::proxy::Relays;
 use crate::support::{Killed, TOOL, node_program, shared, until, verdict, watchdog_of};

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use stampede_chaos::network::{Door, Hit, Impairment, Network, Passage, host};
+use stampede_chaos::host::network::{Door, Hit, Impairment, Network, Passage, host};
+use stampede_chaos::host::undo::{Journal, left, scan};
 use stampede_chaos::scenario::{BackEnd, Share};
-use stampede_chaos::undo::{Journal, left, scan};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};

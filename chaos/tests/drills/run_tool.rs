@@ -8,8 +8,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos::cluster::Cluster;
 use stampede_chaos::history::HistoryWriter;
+use stampede_chaos::host::undo::{Identity, Undo, left, lives};
 use stampede_chaos::scenario::Scenario;
-use stampede_chaos::undo::{Identity, Undo, left, lives};
 
 use crate::support::{Killed, TOOL, shared, stub_node, until, watchdog_of};
 

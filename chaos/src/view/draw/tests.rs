@@ -7,7 +7,7 @@ use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
 
 use super::*;
-use crate::network::Impairment;
+use crate::host::network::Impairment;
 use crate::view::model::{Faults, Said, Traffic};
 
 const COLOURED: Paint = Paint { is_coloured: true };

@@ -1,6 +1,6 @@
 //! A drill that hurts disks is killed: none stays frozen or mounted.
 
-use stampede_chaos::undo::scan;
+use stampede_chaos::host::undo::scan;
 
 use super::drill::Drill;
 use super::moments::Moments;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use stampede_chaos::undo::scan;
+use stampede_chaos::host::undo::scan;
 
 use super::drill::{DEAF, Drill, HEARS};
 use super::moments::Moments;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::undo::{Confirmed, Identity, Journal, Undo, heal, left, scan};
+use stampede_chaos::host::undo::{Confirmed, Identity, Journal, Undo, heal, left, scan};
 
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};

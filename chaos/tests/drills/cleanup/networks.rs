@@ -1,7 +1,7 @@
 //! A drill with nodes in network namespaces is killed: no namespace, link or node stays.
 
+use stampede_chaos::host::undo::{lives, scan};
 use stampede_chaos::scenario::BackEnd;
-use stampede_chaos::undo::{lives, scan};
 
 use super::drill::{DEAF, Drill, HEARS};
 use super::moments::Moments;

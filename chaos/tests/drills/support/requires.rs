@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use stampede_chaos::host::{disk, network, resources};
 use stampede_chaos::scenario::BackEnd;
-use stampede_chaos::{disk, network, resources};
 
 use super::TOOL;
 

@@ -19,10 +19,10 @@ use nix::errno::Errno;
 use nix::fcntl::posix_fallocate;
 use nix::sys::statvfs::statvfs;
 
-use crate::cluster::watchdog::Watchdog;
+use crate::host::probe;
+use crate::host::undo::{self, Journal, Undo};
+use crate::host::watchdog::Watchdog;
 use crate::limits;
-use crate::probe;
-use crate::undo::{self, Journal, Undo};
 use ioctl::Kept;
 
 pub use ioctl::thaw;

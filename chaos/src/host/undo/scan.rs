@@ -7,8 +7,8 @@ use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-use super::{emptied, name_of, namespace};
-use crate::resources;
+use super::{name_of, namespace, wiped_disk};
+use crate::host::resources;
 
 /// What is there of the run in `folder`. The watchdog, which ends by itself, is not counted.
 ///
@@ -27,7 +27,7 @@ pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
     let namespaces = namespace::within(&name_of(&folder))?;
     let namespaces = namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
     let groups = resources::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
-    let emptied = emptied::half_gone(&folder)?.into_iter().map(|at| format!("the rest of a lost disk, {}", at.display()));
+    let emptied = wiped_disk::half_gone(&folder)?.into_iter().map(|at| format!("the rest of a lost disk, {}", at.display()));
     Ok(mounts.chain(loops).chain(processes).chain(emptied).chain(namespaces).chain(groups).collect())
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use crate::network::tun::Tun;
+use crate::host::network::tun::Tun;
 
 /// On their way in one direction: a second of a link with a megabyte and a half on it. More are dropped, as by a switch.
 pub(super) const PACKETS_LATE_MAX: usize = 1_024;

@@ -25,8 +25,9 @@ use std::time::Duration;
 use nix::sys::signal::{SigSet, Signal};
 use serde::{Deserialize, Serialize};
 
-use crate::undo::{self, Confirmed};
-use crate::{disk, limits};
+use crate::host::disk;
+use crate::host::undo::{self, Confirmed};
+use crate::limits;
 
 /// The command that [`run`] serves.
 pub const COMMAND: &str = "watchdog";
@@ -168,7 +169,7 @@ impl Drop for Thaw {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo::{Identity, Journal, Undo};
+    use crate::host::undo::{Identity, Journal, Undo};
 
     #[test]
     fn a_freeze_that_it_cannot_guard_is_told_and_keeps_it_from_nothing() {

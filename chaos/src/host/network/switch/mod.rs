@@ -4,8 +4,8 @@
 //! its receiver's kernel takes it, at once or later (`line`). A cut really loses packets: TCP sends them again, backs off, and gives
 //! connections up, as between machines. Only IPv4 between nodes passes; what else a kernel sends by itself is nobody's.
 
-mod gate;
-mod line;
+mod delay_queue;
+mod packet_filter;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -17,11 +17,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::passage::{Hit, Matrix};
+use super::link_state::{Hit, Matrix};
 use super::tun::Tun;
 use super::{Direction, address};
-use gate::Gate;
-use line::{Late, PACKETS_LATE_MAX};
+use delay_queue::{Late, PACKETS_LATE_MAX};
+use packet_filter::Gate;
 
 /// Of an interface; nothing longer is read from one.
 pub(super) const MTU_BYTES: usize = 1_500;
@@ -40,7 +40,7 @@ pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &Matrix) -> an
         let mut ways = BTreeMap::new();
         for (&to, end) in tuns.iter().filter(|(to, _)| **to != from) {
             let (late, coming) = mpsc::channel(PACKETS_LATE_MAX);
-            carriers.spawn(line::deliver(coming, Arc::clone(end)));
+            carriers.spawn(delay_queue::deliver(coming, Arc::clone(end)));
             let gate = Gate::new(seed, (from, to), Instant::now());
             let way = Way { direction: (from, to), matrix: matrix.clone(), gate, end: Arc::clone(end), late, number: 0 };
             ways.insert(address(to), way);

@@ -10,10 +10,10 @@ use anyhow::{Context, ensure};
 
 use super::Group;
 use super::descriptors::leave;
+use crate::host::probe;
+use crate::host::undo::{Identity, Journal, Undo};
 use crate::limits;
-use crate::probe;
 use crate::scenario::Share;
-use crate::undo::{Identity, Journal, Undo};
 
 /// Between two looks whether a limit is felt.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);

@@ -18,7 +18,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::Direction;
-use super::passage::Matrix;
+use super::link_state::Matrix;
 
 /// For nodes that listen for their peers at these addresses: what each dials to call each other, and the proxies behind.
 ///
@@ -49,7 +49,7 @@ mod tests {
     use tokio::time::{Instant, timeout};
 
     use super::*;
-    use crate::network::{Hit, Impairment, Network, Passage};
+    use crate::host::network::{Hit, Impairment, Network, Passage};
 
     /// Longer than loopback needs: waited for in full where nothing may come.
     const A_WHILE: Duration = Duration::from_millis(100);

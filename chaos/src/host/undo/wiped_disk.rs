@@ -68,7 +68,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::undo::{Confirmed, heal, left, scan};
+    use crate::host::undo::{Confirmed, heal, left, scan};
 
     /// A node's data directory with something in it, and the run's folder.
     fn run() -> (tempfile::TempDir, PathBuf, PathBuf) {

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use anyhow::{Context, bail};
 use serde_json::Value;
 
-use super::passage::{Hit, Passage};
+use super::link_state::{Hit, Passage};
 use super::{Direction, Medium, Namespace, address};
 
 const BRIDGE: &str = "bridge";

@@ -11,8 +11,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::network::Direction;
-use crate::network::passage::{Hit, Matrix, Passage};
+use crate::host::network::Direction;
+use crate::host::network::link_state::{Hit, Matrix, Passage};
 
 /// Bytes that are read at once.
 const CHUNK_BYTES: usize = 16 * 1024;

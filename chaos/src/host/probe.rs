@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 
-use crate::cluster::watchdog::Watchdog;
-use crate::undo::{self, Confirmed, Journal};
+use crate::host::undo::{self, Confirmed, Journal};
+use crate::host::watchdog::Watchdog;
 
 /// Below `runs`; the folder goes with it. `tool`: this program, for the watchdog.
 ///

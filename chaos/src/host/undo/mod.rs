@@ -3,12 +3,12 @@
 //! The run takes it back itself. When the tool dies, its watchdog does, and when both die, `stampede-chaos heal`: each reads the same
 //! journal. [`scan`] asks the machine instead, so that what nobody wrote down is seen as well.
 
-mod emptied;
+mod commands;
 mod journal;
 mod namespace;
 mod process;
-mod recall;
 mod scan;
+mod wiped_disk;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,16 +18,16 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use serde::{Deserialize, Serialize};
 
-use crate::disk;
+use crate::host::disk;
+use crate::host::resources;
 use crate::limits;
-use crate::resources;
 
-pub(crate) use emptied::empty;
+pub use commands::{Confirmed, Recall};
 pub use journal::{Journal, has_journal, is_at_work, left, unreadable};
 pub use process::{Identity, lives};
-pub use recall::{Confirmed, Recall};
 pub(crate) use scan::mount_table;
 pub use scan::{is_mounted, scan};
+pub(crate) use wiped_disk::empty;
 
 /// Between two tries.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
@@ -70,7 +70,7 @@ impl Undo {
     pub(crate) fn carry_out(&self, folder: &Path) -> anyhow::Result<bool> {
         match self {
             Self::Kill(process) => process::kill(process, folder, limits::KILL_DEADLINE),
-            Self::Discard { at } => emptied::discard(folder, at),
+            Self::Discard { at } => wiped_disk::discard(folder, at),
             Self::Thaw { at } | Self::Unmount { at } if !is_mounted(at)? => Ok(false),
             Self::Thaw { at } | Self::Unmount { at } if !at.starts_with(folder) => bail!("it is not in {}", folder.display()),
             Self::Thaw { at } => Ok(disk::thaw(at).map(|()| true)?),

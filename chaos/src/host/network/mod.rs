@@ -13,10 +13,10 @@
 //! Namespaces without names die with who is in them ([`Namespace`]). The undo journal has them all the same, so that `heal` looks for
 //! whoever is still in one: it is known by the name of its interface, which is the run's.
 
-mod door;
+mod dialer;
+mod link_state;
 mod namespace;
 mod nftables;
-mod passage;
 pub mod probe;
 mod proxies;
 mod switch;
@@ -30,12 +30,12 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::Context;
 use tokio::task::JoinSet;
 
+use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::BackEnd;
-use crate::undo::{Journal, Undo, name_of};
 
-pub use door::Door;
+pub use dialer::Door;
+pub use link_state::{Hit, Impairment, Matrix, Passage};
 pub use namespace::Namespace;
-pub use passage::{Hit, Impairment, Matrix, Passage};
 
 /// Node ids: who sends, and to whom.
 pub type Direction = (u16, u16);

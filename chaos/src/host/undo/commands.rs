@@ -76,7 +76,7 @@ impl Recall {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::undo::{Journal, heal};
+    use crate::host::undo::{Journal, heal};
 
     #[test]
     fn a_command_of_a_journal_is_run_once_and_only_if_the_caller_named_it_too() {

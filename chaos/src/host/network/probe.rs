@@ -9,9 +9,9 @@ use tokio::net::UdpSocket;
 use tokio::time::{sleep, timeout};
 
 use super::{Hit, Network, Passage, address};
+use crate::host::undo::Journal;
 use crate::limits;
 use crate::scenario::BackEnd;
-use crate::undo::Journal;
 
 /// Between two looks whether the packet met the cut.
 const LOOK_PAUSE: Duration = Duration::from_millis(5);

@@ -8,8 +8,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
 
-use crate::network::Direction;
-use crate::network::passage::{Hit, Impairment, Passage};
+use crate::host::network::Direction;
+use crate::host::network::link_state::{Hit, Impairment, Passage};
 use crate::scenario::Share;
 
 /// A packet that is to be overtaken comes so much later than its turn: many times what a link between nodes takes.

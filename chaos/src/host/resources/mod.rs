@@ -4,10 +4,10 @@
 //! Groups need root, on Linux. A node's process is moved into its group when it has just been started, so that all of its memory counts. Each is
 //! in the run's undo journal before it is made, and goes when the process is gone; the limit of a process goes with the process.
 
+mod cgroup;
 pub mod descriptors;
 pub mod footprint;
 pub mod probe;
-mod tree;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use nix::errno::Errno;
 
+use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::Share;
-use crate::undo::{Journal, Undo, name_of};
-use tree::Version;
+use cgroup::Version;
 
 /// In which a limited share of a processor is counted, microseconds: the kernel's own, unless somebody changed it, and that of containers.
 const PERIOD_US: u64 = 100_000;
@@ -43,7 +43,7 @@ impl Group {
     /// # Errors
     /// No root, or no controllers for processor and memory.
     pub fn make(run: &Path, node: u16, cpu_share: Option<Share>, journal: Journal) -> anyhow::Result<Self> {
-        let places = tree::places()?;
+        let places = cgroup::places()?;
         let name = format!("{}-{node}", name_of(run));
         let (cpu, memory) = (places.cpu.join(&name), places.memory.join(&name));
         let group = Self { version: places.version, cpu, memory, cpu_share, journal };
@@ -208,7 +208,7 @@ fn remove(at: &Path) -> anyhow::Result<bool> {
 /// It is not of that run, or somebody is in it.
 pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
     let name = at.file_name().unwrap_or_default().as_encoded_bytes();
-    let is_ours = name.starts_with(prefix(folder).as_bytes()) && tree::is_in_a_tree(at)?;
+    let is_ours = name.starts_with(prefix(folder).as_bytes()) && cgroup::is_in_a_tree(at)?;
     ensure!(is_ours, "it is not of {}", folder.display());
     remove(at)
 }
@@ -218,7 +218,7 @@ pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
 /// # Errors
 /// The machine does not tell.
 pub fn groups_of(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
-    tree::groups_named(&prefix(folder))
+    cgroup::groups_named(&prefix(folder))
 }
 
 /// The process is in one of the run in `folder`.

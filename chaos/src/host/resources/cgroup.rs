@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 
-use crate::undo::mount_table;
+use crate::host::undo::mount_table;
 
 /// Of the file system's type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
