@@ -13,9 +13,9 @@ use std::process::Command;
 use std::time::Instant;
 
 use fixtures::{Shape, write_clean};
+use stampede_chaos::checks::verdict::{JudgingMs, Ruling};
 use stampede_chaos::history::RunFolder;
 use stampede_chaos::recheck::recheck;
-use stampede_chaos::verdict::{JudgingMs, Ruling};
 
 /// As the tool itself.
 #[global_allocator]

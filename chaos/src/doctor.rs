@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 
+use crate::checks::verdict::Exit;
 use crate::cluster::DRILL_CONTROLS;
 use crate::history::folder::DRILLS;
 use crate::host::disk;
@@ -12,7 +13,6 @@ use crate::host::network;
 use crate::host::resources::probe;
 use crate::say;
 use crate::scenario::{self, BUILT_IN, Scenario};
-use crate::verdict::Exit;
 
 /// What faults are made with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

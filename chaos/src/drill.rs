@@ -4,11 +4,11 @@ use std::io;
 
 use anyhow::Context;
 
+use crate::checks::verdict::FailOn;
 use crate::history::{RunFacts, RunFolder};
 use crate::interrupt::Interrupt;
 use crate::judge::{self, Judgement};
 use crate::run::{self, Ended, Options};
-use crate::verdict::FailOn;
 
 /// Runs a drill in which safety and objectives must both hold.
 ///

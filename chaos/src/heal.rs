@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
+use crate::checks::verdict::Exit;
 use crate::history::folder::DRILLS;
 use crate::host::undo::{self, Confirmed, Healed};
 use crate::limits;
 use crate::say;
-use crate::verdict::Exit;
 
 /// Of one run's folder, or of every run in a folder of runs. One whose tool is at work is left alone; one that cannot be healed does
 /// not keep the others from it. Commands are run that are `confirmed`.

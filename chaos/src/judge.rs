@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use crate::checks::overload::Goodput;
-use crate::checks::{Evidence, Violation, damage};
+use crate::checks::liveness::overload::Goodput;
+use crate::checks::replication::corruption;
+use crate::checks::verdict::{Exit, FailOn, Pause, Verdict};
+use crate::checks::{Evidence, Violation};
 use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
 use crate::recheck;
 use crate::run::{Aftermath, Ended};
 use crate::say;
-use crate::verdict::{Exit, FailOn, Pause, Verdict};
 
 /// What a run came to.
 #[derive(Debug)]
@@ -52,7 +53,7 @@ fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
             _ => {}
         }
     }
-    if damage::proved_by_exits(&evidence).violations == 0 {
+    if corruption::proved_by_exits(&evidence).violations == 0 {
         return None;
     }
     let facts = RunFacts { stopped_by: Some(guard.to_owned()), ..RunFacts::read(folder).ok()? };

@@ -21,7 +21,6 @@ pub mod cluster;
 pub mod collect;
 pub mod doctor;
 pub mod drill;
-pub mod evidence;
 pub mod faults;
 pub mod heal;
 pub mod history;
@@ -42,14 +41,11 @@ pub mod report;
 pub mod run;
 pub mod runs;
 pub mod scenario;
-pub mod serial_code;
 pub mod shrink;
 pub mod suite;
 pub mod traffic;
 pub mod util;
-pub mod verdict;
 pub mod view;
-mod words;
 
 #[doc(hidden)]
 pub use aliases::root::*;

@@ -12,6 +12,7 @@ use std::time::UNIX_EPOCH;
 
 use clap::Parser;
 use cli::{Cli, Command, RunArguments, ShrinkArguments};
+use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
 use stampede_chaos::drill::drill_failing_on;
 use stampede_chaos::history::{RunFacts, RunFolder};
@@ -24,7 +25,6 @@ use stampede_chaos::run::{self, Options};
 use stampede_chaos::runs::{self, Format, PastRun};
 use stampede_chaos::scenario::Scenario;
 use stampede_chaos::shrink::{self, Failed};
-use stampede_chaos::verdict::Exit;
 use stampede_chaos::{doctor, heal, judge, plan_text, say, say_aside, suite, view};
 
 #[global_allocator]

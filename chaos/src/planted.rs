@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use anyhow::ensure;
 
+use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::drill::drill;
 use crate::interrupt::Interrupt;
@@ -18,7 +19,6 @@ use crate::progress::Live;
 use crate::run;
 use crate::say;
 use crate::scenario::Scenario;
-use crate::verdict::Exit;
 use table::Row;
 
 /// Seeds tried for each bug before it counts as missed.

@@ -4,12 +4,14 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
-use crate::checks::{OfLots, Replay, check_all, damage, timeline};
-use crate::evidence::{Evidence, Pointed, Scratch, beside};
+use crate::checks::evidence::{Evidence, Pointed, Scratch, beside};
+use crate::checks::liveness::timeline;
+use crate::checks::replication::corruption;
+use crate::checks::verdict::{JudgingMs, Verdict};
+use crate::checks::{OfLots, Replay, check_all};
 use crate::history::RunFolder;
+use crate::model::serial_code::SerialCodes;
 use crate::report;
-use crate::serial_code::SerialCodes;
-use crate::verdict::{JudgingMs, Verdict};
 
 /// Reads, judges, and writes `verdict.json`, `junit.xml` and `report.html`.
 ///
@@ -48,7 +50,7 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let judging_ms = JudgingMs { reading, replaying, lots, whole: lap.ms() };
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
     if let Some(guard) = &evidence.facts.stopped_by {
-        let mut finding = damage::proved_by_exits(&evidence);
+        let mut finding = corruption::proved_by_exits(&evidence);
         finding.unsure(format!("nothing else was judged, for a guard stopped the run: {guard}"));
         verdict.rest_on(finding);
     }

@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use anyhow::ensure;
 
+use crate::checks::verdict::{Exit, FailOn, Objectives};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::doctor;
 use crate::drill::drill_failing_on;
@@ -20,7 +21,6 @@ use crate::progress::Live;
 use crate::run;
 use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
-use crate::verdict::{Exit, FailOn, Objectives};
 
 pub struct Options {
     pub binaries: Binaries,

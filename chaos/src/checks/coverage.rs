@@ -204,11 +204,11 @@ mod tests {
 
     #[test]
     fn after_the_heal_somebody_must_have_tried_a_fresh_write() {
-        use crate::checks::made::{call, place, unknown};
+        use crate::checks::fixtures::{call, place, unknown};
         let judge = |phase, purpose| {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
-            let moments = vec![crate::evidence::Moment::of(&op)];
+            let moments = vec![crate::checks::evidence::Moment::of(&op)];
             faults_landed(&Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() }).inconclusive.len()
         };
         assert_eq!(judge(Phase::Heal, Purpose::FreshWrite), 0);

@@ -7,10 +7,11 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::idempotence::NaturalId;
-use super::timeline::{self, Acknowledged};
-use super::{Case, Evidence, Finding, ObjectiveResults, Replay, Violation, lateness};
-use crate::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
+use super::consistency::idempotence::NaturalId;
+use super::liveness::harness_lag;
+use super::liveness::timeline::{self, Acknowledged};
+use super::{Case, Evidence, Finding, ObjectiveResults, Replay, Violation};
+use crate::checks::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
 use crate::model::{Answer, order_text};
 use crate::scenario::FailureOf2024;
@@ -337,7 +338,7 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
             let ops: Vec<u64> = tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect();
-            finding.missed_unless(lateness::tool_was_late(evidence, judged.clone()), &ops, why);
+            finding.missed_unless(harness_lag::tool_was_late(evidence, judged.clone()), &ops, why);
         }
     }
 }

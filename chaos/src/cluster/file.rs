@@ -15,8 +15,8 @@ use serde::Deserialize;
 use crate::client::{GatewaySecrets, NodeAddress};
 use crate::host::network::{Direction, Door};
 use crate::host::undo::{Confirmed, Recall};
+use crate::model::serial_code::SerialCodes;
 use crate::scenario::{FaultKind, Hurt, Scenario, Share};
-use crate::serial_code::SerialCodes;
 
 /// A command line, and what takes it back.
 pub(super) type Taken = (Vec<String>, Recall);

@@ -5,10 +5,12 @@
 //! explains every answer.
 
 mod after_issue;
+pub(super) mod describe;
 mod event;
 mod ledger;
 mod log;
 mod reply;
+pub mod serial_code;
 
 pub use event::{event_of, expired};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};

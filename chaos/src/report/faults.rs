@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::checks::fault_times::{FaultTimes, KindTimes, by_kind};
+use crate::checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
 use crate::util::stats::{Spread, duration, moment};
 
 /// Shown before and after a fault by whoever follows its link, milliseconds.

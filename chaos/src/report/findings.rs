@@ -4,9 +4,9 @@ use maud::{Markup, html};
 
 use super::proof::{self, Proof};
 use crate::checks::failures_2024::Failure2024;
+use crate::checks::verdict::Ruling;
 use crate::checks::{Finding, Violation};
 use crate::util::stats::grouped;
-use crate::verdict::Ruling;
 
 pub(super) fn invariants(findings: &[Finding]) -> Markup {
     html! {

@@ -5,7 +5,7 @@ use std::io;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::checks::Finding;
-use crate::verdict::Verdict;
+use crate::checks::verdict::Verdict;
 
 /// # Errors
 /// The text cannot be made.

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::over_time::row;
 use super::plot::{self, HEIGHT};
 use crate::checks::Evidence;
-use crate::checks::fault_times::FaultTimes;
+use crate::checks::liveness::fault_times::FaultTimes;
 use crate::history::{FaultStage, NodeRole, Phase};
 use crate::util::stats::{duration, float, moment, ms};
 

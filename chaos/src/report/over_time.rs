@@ -5,13 +5,13 @@ use maud::{Markup, html};
 use super::lanes;
 use super::plot::{self, Curves, Line, Scale};
 use crate::checks::Evidence;
-use crate::checks::fault_times::FaultTimes;
-use crate::checks::timeline::Acknowledged;
-use crate::evidence::{Ended, Moment};
+use crate::checks::evidence::{Ended, Moment};
+use crate::checks::liveness::fault_times::FaultTimes;
+use crate::checks::liveness::timeline::Acknowledged;
+use crate::checks::verdict::is_answered;
 use crate::history::Purpose;
 use crate::util::stats::MS;
 use crate::util::stats::{float, ms, percent, percentile};
-use crate::verdict::is_answered;
 
 /// Widths of a slice, milliseconds; the first of which a run needs no more than [`SLICES_MAX`] is taken.
 const SLICE_WIDTHS_MS: [u64; 7] = [200, 400, 1_000, 2_000, 4_000, 10_000, 20_000];

@@ -7,9 +7,9 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::proof::Proof;
 use super::{faults, findings, over_time, summary};
 use crate::checks::Evidence;
-use crate::checks::timeline::Acknowledged;
-use crate::evidence::Pointed;
-use crate::verdict::{Ruling, Verdict};
+use crate::checks::evidence::Pointed;
+use crate::checks::liveness::timeline::Acknowledged;
+use crate::checks::verdict::{Ruling, Verdict};
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use maud::{Markup, html};
 
 use crate::checks::Finding;
-use crate::evidence::pointed::places;
-use crate::evidence::{Op, Pointed};
+use crate::checks::evidence::citations::places;
+use crate::checks::evidence::{Op, Pointed};
 use crate::model::Entry;
+use crate::model::describe;
 use crate::util::stats::{moment, ms, wall_time};
-use crate::words;
 
 /// Commands of an entry that are shown beside those that calls point at.
 const COMMANDS_SHOWN: usize = 10;
@@ -92,13 +92,13 @@ impl<'a> Proof<'a> {
             tr id={ "op-" (id) } {
                 td.n { (id) }
                 td {
-                    (words::request(&invoke.request))
-                    br; small { (words::purpose(invoke.purpose)) ", session " (invoke.session) ", node " (invoke.node) }
+                    (describe::request(&invoke.request))
+                    br; small { (describe::purpose(invoke.purpose)) ", session " (invoke.session) ", node " (invoke.node) }
                 }
                 td.n { (moment(ms(invoke.at_ns))) }
                 td.n { @for answer in &op.answers { div { (moment(ms(answer.at_ns))) @if answer.is_late { " late" } } } }
                 td {
-                    @for answer in &op.answers { div { (words::outcome(&answer.outcome)) } }
+                    @for answer in &op.answers { div { (describe::outcome(&answer.outcome)) } }
                     @for place in places(op) { div { (self.link_to_entry(place.log_index)) } }
                 }
                 td { @for (anchor, name) in self.pointed_at_by.get(&id).into_iter().flatten() { a href={ "#" (anchor) } { (name) } " " } }
@@ -119,7 +119,7 @@ fn log_entry(index: u64, entry: &Entry, offsets: &BTreeSet<usize>) -> Markup {
             td {
                 @if entry.commands.is_empty() { "none: the term began, or the members changed" }
                 @for (at, command) in shown() {
-                    div class=[offsets.contains(&at).then_some("pointed-at")] { (index) "." (at) " " (words::command(command)) }
+                    div class=[offsets.contains(&at).then_some("pointed-at")] { (index) "." (at) " " (describe::command(command)) }
                 }
                 @if hidden > 0 { small { "and " (hidden) " more" } }
             }

@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
+use crate::checks::verdict::{Pause, Ruling, Verdict};
 use crate::checks::{Evidence, Finding};
 use crate::util::stats::{duration, float, grouped, wall_time};
-use crate::verdict::{Pause, Ruling, Verdict};
 
 pub(super) fn banner(verdict: &Verdict) -> Markup {
     // Red is kept for safety: a missed objective has the colour of an open question.

@@ -25,10 +25,10 @@ use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
 use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder};
 use crate::limits;
+use crate::model::serial_code::SerialCodes;
 use crate::operator;
 use crate::progress::Progress;
 use crate::scenario::{Scenario, Share};
-use crate::serial_code::SerialCodes;
 use crate::traffic::{self, Gauges, Market};
 
 /// Of the source that this tool was built from; set by who builds it.

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use super::table::table;
 use super::{Format, PastRun};
 use crate::checks::Finding;
-use crate::checks::fault_times::by_kind;
-use crate::verdict::{Ruling, Verdict};
+use crate::checks::liveness::fault_times::by_kind;
+use crate::checks::verdict::{Ruling, Verdict};
 
 /// Hexadecimal digits of a scenario's fingerprint.
 const FINGERPRINT_DIGITS: usize = 12;

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::table::table;
 use super::{Format, PastRun};
+use crate::checks::verdict::Verdict;
 use crate::history::RunFolder;
 use crate::util::stats::{duration, wall_time};
-use crate::verdict::Verdict;
 
 /// The runs, newest first, and why some cannot be read: one that is damaged hides no other.
 ///

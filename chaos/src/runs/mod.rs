@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 
+use crate::checks::verdict::{Exit, VERDICT_SCHEMA, Verdict};
 use crate::history::folder::DRILLS;
 use crate::history::{RunFacts, RunFolder};
-use crate::verdict::{Exit, VERDICT_SCHEMA, Verdict};
 
 /// How data is printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

@@ -7,11 +7,11 @@ use serde_json::json;
 use super::table::table;
 use super::{Format, PastRun};
 use crate::checks::Finding;
-use crate::checks::fault_times::{FaultTimes, by_kind};
-use crate::checks::overload::Goodput;
+use crate::checks::liveness::fault_times::{FaultTimes, by_kind};
+use crate::checks::liveness::overload::Goodput;
+use crate::checks::verdict::{Pause, Verdict};
 use crate::limits;
 use crate::util::stats::{Spread, duration, moment, wall_time};
-use crate::verdict::{Pause, Verdict};
 
 /// Violations of one invariant that are printed; `report.html` has more.
 const VIOLATIONS_SHOWN: usize = 3;

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 
+use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, node_version};
 use crate::doctor;
 use crate::faults::plan::Plan;
@@ -26,7 +27,6 @@ use crate::run;
 use crate::runs::PastRun;
 use crate::say;
 use crate::scenario::Scenario;
-use crate::verdict::Exit;
 use pieces::Pieces;
 use search::{Found, Trial};
 use trials::{Smallest, Stopped, Tally, Trials};

@@ -9,6 +9,7 @@ use anyhow::Context;
 use super::as_file;
 use super::search::{Trial, repeated};
 use crate::checks::Finding;
+use crate::checks::verdict::{Exit, Verdict};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::drill::drill;
 use crate::interrupt::Interrupt;
@@ -17,7 +18,6 @@ use crate::progress::Live;
 use crate::run;
 use crate::say;
 use crate::scenario::Scenario;
-use crate::verdict::{Exit, Verdict};
 
 pub(super) struct Trials<'a> {
     pub(super) binaries: &'a Binaries,

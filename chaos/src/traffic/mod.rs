@@ -17,10 +17,10 @@ use std::time::{Duration, Instant};
 use crate::client::Client;
 use crate::history::{HistoryClosed, Request};
 use crate::limits;
+use crate::model::serial_code::SerialCodes;
 use crate::provider::Provider;
 use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
-use crate::serial_code::SerialCodes;
 use crate::util::task_group::Crowd;
 
 pub use gauges::Gauges;

@@ -1,8 +1,8 @@
 //! `report.html`: whole without a network, hostile names and all.
 
+use stampede_chaos::checks::verdict::Ruling;
 use stampede_chaos::history::*;
 use stampede_chaos::recheck::recheck;
-use stampede_chaos::verdict::Ruling;
 
 use crate::fixtures::{Run, clean};
 

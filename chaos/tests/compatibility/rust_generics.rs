@@ -1,8 +1,9 @@
 //! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
 
+use stampede_chaos::checks::{self, evidence};
 use stampede_chaos::host::network;
 use stampede_chaos::util::{stats, task_group};
-use stampede_chaos::{checks, cluster, evidence, history, interrupt};
+use stampede_chaos::{cluster, history, interrupt};
 
 use crate::support::rust_paths::any;
 

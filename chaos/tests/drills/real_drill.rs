@@ -10,9 +10,9 @@ use std::process::{Command, Stdio};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::history::{HistoryReader, NodeRole, ProcessStep, Record, RunFacts, RunFolder, StatusSample};
 use stampede_chaos::host::undo::{is_mounted, scan};
-use stampede_chaos::verdict::Exit;
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;

@@ -1,7 +1,7 @@
 //! What the check of `failures_2024` catches, and what it lets pass.
 
 use super::*;
-use crate::checks::made::{
+use crate::checks::fixtures::{
     AMOUNT_IDR, ORDER, at, call, lot, name, of_case, order, pay, payment, records, refund, scan, unknown, written,
 };
 use crate::history::{
@@ -194,7 +194,7 @@ fn while_a_node_is_down_orders_and_payments_go_on_alike() {
             evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
         }
         evidence.facts.bounds.first_success_ms = 10;
-        for (request, [accepted, not]) in [(crate::checks::made::place(3), orders), (pay("one"), payments)] {
+        for (request, [accepted, not]) in [(crate::checks::fixtures::place(3), orders), (pay("one"), payments)] {
             let done = written(5, WriteAnswer::Cancelled);
             let calls = vec![(done, accepted), (unknown(), not)].into_iter().flat_map(|(outcome, count)| vec![outcome; count]);
             let calls = calls.map(|outcome| Moment::of(&call(1, [120 * MS, 130 * MS], request.clone(), outcome)));
@@ -212,7 +212,7 @@ fn while_a_node_is_down_orders_and_payments_go_on_alike() {
 #[test]
 fn the_five_are_told_with_what_the_checks_found() {
     let due = Request::ListRefundsDue { page_size: 1, page_token: "".into(), after: None };
-    let read = crate::checks::made::read(crate::history::ReadAnswer::Absent);
+    let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
     let other = |op| Moment::of(&call(op, [1, 2], pay("one"), read.clone()));
     let unanswered = Moment::of(&call(4, [1, 2], due.clone(), unknown()));
     let moments = vec![Moment::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
@@ -250,7 +250,7 @@ fn an_answer_from_the_log_is_one_that_was_accepted() {
         answer: WriteAnswer::Noticed { outcome: PaymentOutcome::Applied },
     };
     assert_eq!(accepted_at(&call(1, [1, 2], pay("one"), Outcome::Written(replayed))), Some(5));
-    assert_eq!(accepted_at(&call(1, [1, 2], pay("one"), crate::checks::made::refused("PAYMENT_ID_REUSED"))), None);
+    assert_eq!(accepted_at(&call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED"))), None);
 }
 
 #[test]

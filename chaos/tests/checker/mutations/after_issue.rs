@@ -78,7 +78,7 @@ fn v2_a_voided_serial_that_is_sold_again() {
         let answer = answer(run, 500, is_issue);
         let shown = serials(answer);
         shown.first_number = first;
-        shown.codes = stampede_chaos::serial_code::SerialCodes::new(KEY).fold(SERIES, first, shown.quantity);
+        shown.codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY).fold(SERIES, first, shown.quantity);
         Some(answer.op)
     });
 }
@@ -99,7 +99,7 @@ fn v2_and_v8_a_document_with_two_stamps() {
         let answer = answer(run, 10, is_repeated_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
         *number += 1;
-        *code = stampede_chaos::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }
@@ -123,7 +123,7 @@ fn v3_a_stamp_whose_printed_code_is_not_its_own() {
     flags(&["V3"], |run| {
         let answer = answer(run, 10, is_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
-        *code = stampede_chaos::serial_code::SerialCodes::new(KEY).code(SERIES, *number + 1).into();
+        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number + 1).into();
         Some(answer.op)
     });
 }
@@ -134,7 +134,7 @@ fn v3_a_stamp_outside_its_series() {
         let answer = answer(run, 10, is_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
         *number = 5;
-        *code = stampede_chaos::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }

@@ -133,7 +133,7 @@ fn v3_an_answer_to_a_call_of_its_own_that_lacks_its_codes() {
 #[test]
 fn v3_a_serial_outside_its_series() {
     flags(&["V3"], |run| {
-        let codes = stampede_chaos::serial_code::SerialCodes::new(KEY);
+        let codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY);
         let answer = answer(run, 77, is_issue);
         let shown = serials(answer);
         shown.first_number = 5;

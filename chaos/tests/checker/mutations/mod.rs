@@ -12,12 +12,13 @@ mod notices;
 mod objectives;
 mod recovery;
 
-use stampede_chaos::checks::{Finding, Violation, search};
-use stampede_chaos::evidence::{Answered, Op};
+use stampede_chaos::checks::consistency::linearizability_search;
+use stampede_chaos::checks::evidence::{Answered, Op};
+use stampede_chaos::checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
+use stampede_chaos::checks::{Finding, Violation};
 use stampede_chaos::history::*;
 use stampede_chaos::proto::admin::scan_ledger_response::Item;
 use stampede_chaos::recheck::recheck;
-use stampede_chaos::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
 
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use stampede_chaos::checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
 use stampede_chaos::history::{RunFacts, RunFolder};
 use stampede_chaos::host::undo::scan;
-use stampede_chaos::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
 
 /// What kept safety from holding, and what the run left on the machine; empty if all is well.
 pub fn broken(run: &Path) -> Vec<String> {

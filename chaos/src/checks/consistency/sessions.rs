@@ -1,0 +1,284 @@
+//! V10: an order moves only along the drawn arrows, and a session never reads backwards.
+
+use crate::checks::evidence::{Listed, Op, Page};
+use crate::checks::{Case, Finding};
+use crate::history::{
+    OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason, RefundSeen, Request,
+    WriteAnswer, Written,
+};
+use crate::model::order_text;
+
+/// The op number of what a scan shows.
+const IN_A_SCAN: u64 = 0;
+
+/// An order's state at a place, as somebody saw it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Observed {
+    order: OrderId,
+    place: Place,
+    state: OrderState,
+    op: u64,
+}
+
+pub(crate) fn finding() -> Finding {
+    Finding::new("V10", "an order moves only along the drawn arrows; a session never reads backwards")
+}
+
+/// Of the lot's orders. (What a session reads is [`super::real_time_order`]'s.)
+#[must_use]
+pub fn arrows(case: &Case) -> Finding {
+    let mut finding = finding();
+    let mut observed = observations(case);
+    observed.sort_unstable();
+    for pair in observed.windows(2) {
+        let [before, after] = [pair[0], pair[1]];
+        if before.order != after.order {
+            continue;
+        }
+        finding.checked += 1;
+        if !may_become(before.state, after.state) || (before.place == after.place && before.state != after.state) {
+            let ops: Vec<u64> = [before.op, after.op].into_iter().filter(|op| *op != IN_A_SCAN).collect();
+            finding.violated(&ops, Some(after.place.log_index), || {
+                let order = order_text(after.order);
+                format!("order {order} was {:?} at {} and {:?} at {}", before.state, before.place, after.state, after.place)
+            });
+        }
+    }
+    finding.unsure_if_empty("no order was ever seen")
+}
+
+/// Over any number of steps.
+fn may_become(from: OrderState, to: OrderState) -> bool {
+    match from {
+        OrderState::AwaitingPayment => true,
+        OrderState::Expired => matches!(to, OrderState::Expired | OrderState::Issued | OrderState::Voided),
+        OrderState::Issued => matches!(to, OrderState::Issued | OrderState::Voided),
+        OrderState::Cancelled | OrderState::Voided => from == to,
+    }
+}
+
+fn observations(case: &Case) -> Vec<Observed> {
+    let mut observations = Observations::default();
+    case.lot.ops.iter().for_each(|op| observations.see_call(op));
+    for Listed { op, index, shown } in &case.lot.listed {
+        match shown {
+            Page::Order(seen) => observations.see_after(seen.order, *index, seen.state, *op),
+            Page::Payment(seen) => observations.see_payment(seen, *op),
+            Page::Refund(seen) => observations.see_refund(seen, *op),
+        }
+    }
+    for (_, scan, records) in case.scans() {
+        let index = Some(scan.header.applied_index);
+        records.orders.values().for_each(|seen| observations.see_after(seen.order, index, seen.state, IN_A_SCAN));
+    }
+    observations.0
+}
+
+#[derive(Default)]
+struct Observations(Vec<Observed>);
+
+impl Observations {
+    fn see(&mut self, order: OrderId, place: Place, state: OrderState, op: u64) {
+        self.0.push(Observed { order, place, state, op });
+    }
+
+    /// A read that does not say what it is good for is V11's.
+    fn see_after(&mut self, order: OrderId, index: Option<u64>, state: OrderState, op: u64) {
+        if let Some(index) = index {
+            self.see(order, after(index), state, op);
+        }
+    }
+
+    fn see_call(&mut self, op: &Op) {
+        let (request, id) = (&op.invoke.request, op.id());
+        for answer in &op.answers {
+            match &answer.outcome {
+                Outcome::Written(Written { receipt, answer }) => {
+                    if let Some((order, state)) = state_behind(request, answer) {
+                        self.see(order, receipt.place, state, id);
+                    }
+                }
+                Outcome::Refused { reason, place: Some(place), .. } => {
+                    if let Some((order, state)) = state_that_refuses(request, reason) {
+                        self.see(order, *place, state, id);
+                    }
+                }
+                Outcome::Read(Read { read_index, answer, .. }) => match answer {
+                    ReadAnswer::Order(seen) => self.see_after(seen.order, *read_index, seen.state, id),
+                    ReadAnswer::Payment(seen) => self.see_payment(seen, id),
+                    ReadAnswer::SerialIssued { order, .. } | ReadAnswer::SerialStamped { order, .. } => {
+                        self.see_after(*order, *read_index, OrderState::Issued, id);
+                    }
+                    ReadAnswer::SerialVoided { order, .. } => self.see_after(*order, *read_index, OrderState::Voided, id),
+                    _ => {}
+                },
+                _ => {}
+            }
+        }
+    }
+
+    fn see_payment(&mut self, seen: &PaymentSeen, op: u64) {
+        if let Some(state) = state_met(seen.outcome) {
+            self.see(seen.order, seen.recorded, state, op);
+        }
+        seen.refund.iter().for_each(|refund| self.see_refund(refund, op));
+    }
+
+    fn see_refund(&mut self, seen: &RefundSeen, op: u64) {
+        if seen.reason == RefundReason::Void {
+            self.see(seen.order, seen.due, OrderState::Voided, op);
+        }
+    }
+}
+
+/// In which state an order is behind a write that succeeded.
+fn state_behind(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, OrderState)> {
+    match request {
+        Request::PlaceOrder { order, .. } => Some((*order, OrderState::AwaitingPayment)),
+        Request::CancelOrder { order } => Some((*order, OrderState::Cancelled)),
+        Request::RecordPayment { order, .. } => Some((*order, state_met(answer.payment_outcome()?)?)),
+        Request::VoidOrder { order } => Some((*order, OrderState::Voided)),
+        Request::StampDocument { order, .. } => Some((*order, OrderState::Issued)),
+        _ => None,
+    }
+}
+
+/// Behind a payment. `None`: there is no order, or it may be in several.
+const fn state_met(outcome: PaymentOutcome) -> Option<OrderState> {
+    match outcome {
+        PaymentOutcome::Applied | PaymentOutcome::AlreadyPaid => Some(OrderState::Issued),
+        PaymentOutcome::OrderCancelled => Some(OrderState::Cancelled),
+        PaymentOutcome::OrderVoided => Some(OrderState::Voided),
+        PaymentOutcome::NoStock => Some(OrderState::Expired),
+        PaymentOutcome::OrderUnknown | PaymentOutcome::WrongAmount => None,
+    }
+}
+
+fn state_that_refuses(request: &Request, reason: &str) -> Option<(OrderId, OrderState)> {
+    let (Request::CancelOrder { order } | Request::VoidOrder { order } | Request::StampDocument { order, .. }) = request else {
+        return None;
+    };
+    let state = match reason {
+        "ORDER_ISSUED" | "ORDER_STAMPED" | "ORDER_EXHAUSTED" | "VOID_WINDOW_CLOSED" => OrderState::Issued,
+        "ORDER_EXPIRED" => OrderState::Expired,
+        "ORDER_VOIDED" => OrderState::Voided,
+        _ => return None,
+    };
+    Some((*order, state))
+}
+
+/// A read shows the state after the whole entry: behind every place in it.
+const fn after(log_index: u64) -> Place {
+    Place { log_index, offset: u32::MAX }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::Evidence;
+    use crate::checks::fixtures::{
+        ORDER, OTHER_ORDER, at, call, judged, lot, order, pay, payment, place, read, refund, refused, written,
+    };
+    use crate::history::{Consistency, OrderSeen};
+
+    #[test]
+    fn an_order_goes_along_these_arrows_alone() {
+        use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
+        let states = [AwaitingPayment, Issued, Cancelled, Expired, Voided];
+        for (from, reached) in [
+            (AwaitingPayment, &states[..]),
+            (Expired, &[Issued, Expired, Voided]),
+            (Issued, &[Issued, Voided]),
+            (Cancelled, &[Cancelled]),
+            (Voided, &[Voided]),
+        ] {
+            let may: Vec<OrderState> = states.into_iter().filter(|to| may_become(from, *to)).collect();
+            assert_eq!(may, reached, "{from:?}");
+        }
+    }
+
+    fn seen(op: u64, id: OrderId, index: u64, state: OrderState) -> Op {
+        let answer = ReadAnswer::Order(Box::new(OrderSeen { order: id, ..order(state) }));
+        let read = Read { read_index: Some(index), ledger_time_ms: 1, answer };
+        call(op, [op, op], Request::GetOrder { order: id, consistency: Consistency::Linearizable }, Outcome::Read(read))
+    }
+
+    #[test]
+    fn at_one_place_an_order_has_one_state_and_later_one_that_it_may_have_become() {
+        use OrderState::{AwaitingPayment, Cancelled, Issued, Voided};
+        let placed = || call(1, [1, 1], place(3), written(2, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
+        let rows: [(Vec<Op>, u64, &[u64]); 6] = [
+            (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Voided)], 2, &[]),
+            (vec![placed(), seen(2, ORDER, 9, Issued), seen(3, ORDER, 5, AwaitingPayment)], 2, &[]),
+            (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Cancelled)], 2, &[2, 3]),
+            // An arrow leads from one to the other, but not at once.
+            (vec![placed(), seen(2, ORDER, 5, AwaitingPayment), seen(3, ORDER, 5, Issued)], 2, &[2, 3]),
+            (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 5, Issued)], 2, &[]),
+            (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
+        ];
+        for (ops, checked, broken) in rows {
+            let finding = judged(&Evidence::default(), &lot(ops.clone()), arrows);
+            let named: Vec<u64> = finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
+            assert_eq!((finding.checked, named.as_slice()), (checked, broken), "{ops:?}");
+        }
+    }
+
+    #[test]
+    fn whoever_tells_an_orders_state_is_held_to_what_the_others_tell() {
+        use OrderState::{Cancelled, Expired, Issued, Voided};
+        let verify = || Request::VerifySerial { code: "".into(), consistency: Consistency::Linearizable, document: None };
+        let void = || Request::VoidOrder { order: ORDER };
+        let noticed = |outcome| (pay("two"), written(9, WriteAnswer::Noticed { outcome }));
+        let issued = ReadAnswer::SerialIssued { order: ORDER, issued_at_ms: 50 };
+        let voided = ReadAnswer::SerialVoided { order: ORDER, issued_at_ms: 50, voided_at_ms: 60 };
+        for ((request, outcome), state) in [
+            ((void(), refused("VOID_WINDOW_CLOSED")), Issued),
+            ((void(), refused("ORDER_STAMPED")), Issued),
+            ((Request::CancelOrder { order: ORDER }, refused("ORDER_EXPIRED")), Expired),
+            ((Request::CancelOrder { order: ORDER }, refused("ORDER_VOIDED")), Voided),
+            (noticed(PaymentOutcome::AlreadyPaid), Issued),
+            (noticed(PaymentOutcome::NoStock), Expired),
+            (noticed(PaymentOutcome::OrderCancelled), Cancelled),
+            ((verify(), read(issued)), Issued),
+            ((verify(), read(voided)), Voided),
+        ] {
+            let told = call(2, [2, 2], request, outcome);
+            let broken = |other| {
+                let ops = vec![seen(1, ORDER, 4, other), told.clone()];
+                judged(&Evidence::default(), &lot(ops), arrows).violations > 0
+            };
+            let other = if state == Cancelled { Issued } else { Cancelled };
+            assert_eq!((broken(state), broken(other)), (false, true), "{told:?}");
+        }
+    }
+
+    #[test]
+    fn a_payment_tells_when_its_order_was_issued_and_when_it_was_void() {
+        let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
+        let paid_back = PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
+        let request = Request::GetPayment { payment: paid_back.payment.clone(), consistency: Consistency::Linearizable };
+        let told = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
+        use OrderState::{AwaitingPayment, Issued, Voided};
+        for (index, state, violations) in
+            [(4, AwaitingPayment, 0), (5, AwaitingPayment, 1), (6, Issued, 0), (7, Issued, 1), (7, Voided, 0)]
+        {
+            let ops = vec![told.clone(), seen(2, ORDER, index, state)];
+            assert_eq!(judged(&Evidence::default(), &lot(ops), arrows).violations, violations, "{state:?} at {index}");
+        }
+    }
+
+    #[test]
+    fn a_list_shows_orders_as_of_its_index() {
+        let listed = |index, state| Listed { op: index, index: Some(index), shown: Page::Order(order(state)) };
+        let broken = |listed: Vec<Listed>| {
+            let mut lot = lot(Vec::new());
+            lot.listed = listed;
+            judged(&Evidence::default(), &lot, arrows).violations
+        };
+        use OrderState::{AwaitingPayment, Issued};
+        assert_eq!(broken(vec![listed(3, AwaitingPayment), listed(5, Issued)]), 0);
+        assert_eq!(broken(vec![listed(3, Issued), listed(5, AwaitingPayment)]), 1);
+        let refund = Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) };
+        assert_eq!(broken(vec![refund, listed(8, Issued)]), 1, "void since {}", at(5));
+    }
+}

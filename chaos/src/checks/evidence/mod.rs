@@ -1,0 +1,144 @@
+//! Everything that a run left behind. What the checks over the whole run need is held compactly; the calls themselves, the log's
+//! commands and the replicas' records are sorted into [`lots`], and judged one lot after the other.
+//!
+//! What is missing or damaged is kept as such: the checks that need it say *inconclusive*, none takes it for empty.
+
+mod call;
+pub mod call_timing;
+mod calls;
+pub mod citations;
+mod prefetch;
+pub mod reads;
+pub mod scans;
+pub mod shard_keys;
+pub mod shards;
+pub mod spill;
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::history::{
+    FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+};
+use crate::model::Log;
+use crate::util::hash::{Map, Set};
+
+pub use call::{Answered, Op};
+pub use call_timing::{Asked, Ended, Known, Moment};
+pub use citations::Pointed;
+pub use prefetch::ahead;
+pub use reads::Reads;
+pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
+pub use shard_keys::Links;
+pub use shards::{Command, Expiry, Listed, Lot, Lots, Page, Piece};
+pub use spill::{Scratch, Sorted, Sorter};
+
+use calls::Calls;
+use reads::Shelves;
+
+#[derive(Debug, Default)]
+pub struct Evidence {
+    pub facts: RunFacts,
+    pub calls: usize,
+    /// Calls that place an order, and that record a payment.
+    pub placings: usize,
+    pub payments: usize,
+    /// When the first write that was made to show that the cluster takes writes again was acknowledged.
+    pub fresh_write_ns: Option<u64>,
+    /// Of each call, in their order. (Empty until the lots are read.)
+    pub moments: Vec<Moment>,
+    pub faults: Vec<FaultEvent>,
+    pub processes: Vec<ProcessEvent>,
+    pub statuses: Vec<StatusSample>,
+    /// (node, log index, digest)
+    pub digests: Vec<(u16, u64, Text)>,
+    pub phases: Vec<(u64, Phase)>,
+    /// None in runs of older tools.
+    pub machine_syncs: Vec<MachineSync>,
+    /// By node, each with its time. None of nodes that the tool did not start.
+    pub footprints: BTreeMap<u16, Vec<(u64, Footprint)>>,
+    /// First number and capacity of each series that a call opened.
+    pub series: Map<SeriesCode, (u64, u64)>,
+    /// By log index that some answer showed to be committed, the time of the first that did.
+    pub shown: Map<u64, u64>,
+    /// Calls of batches whose answers have no room left for their codes.
+    pub beyond_the_codes: Set<u32>,
+    pub log: Log,
+    pub scans: BTreeMap<u16, Scan>,
+    /// What is missing or damaged.
+    pub gaps: Vec<String>,
+    /// The history is the beginning of one: it has no end mark, or a damaged record that hides what follows.
+    pub history_is_cut: bool,
+    /// An answer has no call: calls are missing, and nobody knows which others.
+    pub lacks_calls: bool,
+    /// Of the last record.
+    pub last_ns: u64,
+}
+
+/// What is sorted, or still to be, while the log is replayed.
+pub struct Parts {
+    pub links: Links,
+    pub lots: usize,
+    pub pieces: Vec<Sorted<Piece>>,
+    pub scans: ScanSorter,
+    pub reads: Reads,
+}
+
+impl Parts {
+    /// Completes `evidence.scans`.
+    ///
+    /// # Errors
+    /// What is sorted cannot be written.
+    pub fn into_lots(self, evidence: &mut Evidence) -> io::Result<Lots> {
+        Ok(Lots { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
+    }
+}
+
+impl Evidence {
+    /// The heads of the scans, which are mostly a wait for the disk, are read beside all else.
+    ///
+    /// # Errors
+    /// `run.json` cannot be read, or what is sorted cannot be written: nothing can be judged.
+    pub fn read(folder: &RunFolder, scratch: &Scratch) -> io::Result<(Self, Parts)> {
+        let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
+        evidence.gaps.extend(evidence.facts.problems.clone());
+        let nodes = evidence.facts.nodes.clone();
+        let (parts, (heads, gaps)) = beside(|| evidence.read_calls(folder, scratch), || scans::heads(folder, &nodes));
+        evidence.gaps.extend(gaps);
+        evidence.scans = heads;
+        Ok((evidence, parts?))
+    }
+
+    /// First the [`Links`], while another thread reads the log; then the calls, into their lots.
+    fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch) -> io::Result<Parts> {
+        let lots = shards::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
+        let mut calls = Sorter::create(scratch, lots)?;
+        let (links, log) =
+            beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
+        self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
+        let mut reads = Shelves::create(scratch, self.log.last_index())?;
+        Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history());
+        self.gaps.extend(self.log.hole.clone());
+        let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
+        Ok(Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
+    }
+
+    /// One node for each different content: what holds for its records holds for those of the others.
+    pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
+        self.scans.iter().filter(|(node, scan)| scan.kept_as == **node).map(|(node, scan)| (*node, scan))
+    }
+
+    /// When a phase began.
+    #[must_use]
+    pub fn phase_start(&self, wanted: Phase) -> Option<u64> {
+        self.phases.iter().find(|(_, phase)| *phase == wanted).map(|(at_ns, _)| *at_ns)
+    }
+}
+
+/// Does the one here and the other on a thread of its own.
+pub(crate) fn beside<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
+    std::thread::scope(|scope| {
+        let there = scope.spawn(there);
+        (here(), there.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}

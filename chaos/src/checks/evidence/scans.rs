@@ -1,0 +1,253 @@
+//! The whole ledger of each replica, sorted into the lots.
+
+use std::collections::BTreeMap;
+use std::hash::Hash;
+use std::io;
+use std::path::Path;
+
+use super::Evidence;
+use super::prefetch::ahead;
+use super::shard_keys::{AT_ONCE, Links};
+use super::spill::{Sorted, Sorter};
+use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
+use crate::history::{
+    DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, PolicySeen, RefundSeen, RunFolder, StampingSeen,
+    wire,
+};
+use crate::proto::admin::scan_ledger_response::Item;
+use crate::proto::admin::{ScanHeader, ScanLedgerResponse, Series};
+use crate::util::hash::Map;
+
+/// One replica, but for its orders and what hangs on them: those are in the lots.
+#[derive(Debug, Clone)]
+pub struct Scan {
+    pub header: ScanHeader,
+    /// (These two are empty until the lots are complete.)
+    pub series: Vec<Series>,
+    pub policies: Vec<PolicySeen>,
+    /// Of the records' bytes.
+    pub fingerprint: [u8; 32],
+    /// The node whose records are kept: replicas with the same bytes share them.
+    pub kept_as: u16,
+}
+
+/// A record that belongs to an order.
+#[derive(Debug)]
+pub enum Scanned {
+    Order(OrderSeen),
+    Payment(PaymentSeen),
+    Refund(RefundSeen),
+    Stamping(OrderId, Digest, StampingSeen),
+}
+
+coded_enum! {
+    Scanned { 1 Order(seen), 2 Payment(seen), 3 Refund(seen), 4 Stamping(order, document, seen) }
+}
+
+/// The records of a scan, as far as they are in one lot.
+#[derive(Debug, Default)]
+pub struct ScanRecords {
+    pub orders: Map<OrderId, OrderSeen>,
+    pub payments: Map<PaymentName, PaymentSeen>,
+    pub refunds: Map<PaymentName, RefundSeen>,
+    pub stampings: Map<(OrderId, Digest), StampingSeen>,
+    /// Keys that came more than once: no ledger can hold them.
+    pub doubled: Vec<String>,
+}
+
+impl ScanRecords {
+    pub(super) fn clear(&mut self) {
+        let Self { orders, payments, refunds, stampings, doubled } = self;
+        orders.clear();
+        payments.clear();
+        refunds.clear();
+        stampings.clear();
+        doubled.clear();
+    }
+
+    pub(super) fn take(&mut self, record: Scanned) {
+        let doubled = &mut self.doubled;
+        match record {
+            Scanned::Order(seen) => {
+                let id = seen.order;
+                keep(&mut self.orders, id, seen, doubled, || format!("order {}", crate::model::order_text(id)));
+            }
+            Scanned::Payment(seen) => {
+                let text = |name: &PaymentName| format!("payment {}/{}", name.gateway, name.payment_id);
+                let name = seen.payment.clone();
+                keep(&mut self.payments, name.clone(), seen, doubled, || text(&name));
+            }
+            Scanned::Refund(seen) => {
+                let text = |name: &PaymentName| format!("refund of payment {}/{}", name.gateway, name.payment_id);
+                let name = seen.payment.clone();
+                keep(&mut self.refunds, name.clone(), seen, doubled, || text(&name));
+            }
+            Scanned::Stamping(order, document, seen) => {
+                let text = || format!("stamping of order {}", crate::model::order_text(order));
+                keep(&mut self.stampings, (order, document), seen, doubled, text);
+            }
+        }
+    }
+}
+
+/// Notes a key that was there before: no ledger can hold it twice.
+fn keep<K: Eq + Hash, V>(there: &mut Map<K, V>, key: K, value: V, doubled: &mut Vec<String>, text: impl FnOnce() -> String) {
+    if there.insert(key, value).is_some() {
+        doubled.push(text());
+    }
+}
+
+/// Of each node that has a scan, all but its records; and what is wrong with the others.
+pub(super) fn heads(folder: &RunFolder, nodes: &[u16]) -> (BTreeMap<u16, Scan>, Vec<String>) {
+    let (mut scans, mut gaps) = (BTreeMap::<u16, Scan>::new(), Vec::new());
+    for node in nodes {
+        match head(folder, *node) {
+            Ok(mut scan) => {
+                let same = scans.values().find(|other| other.fingerprint == scan.fingerprint);
+                scan.kept_as = same.map_or(*node, |same| same.kept_as);
+                scans.insert(*node, scan);
+            }
+            Err(cause) => gaps.push(gap(*node, &cause)),
+        }
+    }
+    (scans, gaps)
+}
+
+fn gap(node: u16, cause: &io::Error) -> String {
+    format!("scan of node {node}: {cause}")
+}
+
+/// The records of a scan that belong to no order.
+#[derive(Debug, Default)]
+pub struct Common {
+    pub series: Vec<Series>,
+    pub policies: Vec<PolicySeen>,
+}
+
+/// Reads the records of each scan once, when the model is at its index: they stand nearly in the model's own order.
+pub struct ScanSorter {
+    folder: RunFolder,
+    lots: Sorter<(u16, Scanned)>,
+    /// By node. Of a scan that cannot be read to its end, what was sorted already belongs to no scan.
+    read: BTreeMap<u16, io::Result<Common>>,
+}
+
+impl ScanSorter {
+    pub(super) fn new(folder: &RunFolder, lots: Sorter<(u16, Scanned)>) -> Self {
+        Self { folder: folder.clone(), lots, read: BTreeMap::new() }
+    }
+
+    /// Shows a node's records to `look` on their way into the lots, some at a time. `None`: the scan cannot be read to its end.
+    pub fn sort(&mut self, node: u16, links: &Links, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
+        let read = self.read.entry(node).or_insert_with(|| {
+            read_records(&self.folder.scan(node), |records| {
+                look(&records);
+                links.announce(records.iter().filter_map(Scanned::payment));
+                records.into_iter().for_each(|record| self.lots.put(record.lot(links), &(node, record)));
+            })
+        });
+        read.as_ref().ok()
+    }
+
+    /// Sorts those that nobody has asked for, and makes each of `evidence.scans` whole, or a gap.
+    ///
+    /// # Errors
+    /// What is sorted cannot be written.
+    pub(super) fn finish(mut self, links: &Links, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
+        for (node, head) in std::mem::take(&mut evidence.scans) {
+            self.sort(head.kept_as, links, |_| {});
+            match &self.read[&head.kept_as] {
+                Ok(Common { series, policies }) => {
+                    evidence.scans.insert(node, Scan { series: series.clone(), policies: policies.clone(), ..head });
+                }
+                Err(cause) => evidence.gaps.push(gap(node, cause)),
+            }
+        }
+        self.lots.finish()
+    }
+}
+
+/// They are decoded on a thread of their own.
+fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>)) -> io::Result<Common> {
+    let mut common = Common::default();
+    let messages = DelimitedReader::open(scan)?.skip(1);
+    let records = messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
+    std::thread::scope(|scope| {
+        ahead(scope, AT_ONCE, records, |_| 1).try_for_each(|some| some.into_iter().collect::<io::Result<_>>().map(&mut take))
+    })?;
+    Ok(common)
+}
+
+impl Common {
+    /// Gives back what belongs to an order.
+    fn take(&mut self, message: ScanLedgerResponse) -> io::Result<Option<Scanned>> {
+        match message.item.ok_or_else(|| unreadable("record of an unknown kind", ""))? {
+            Item::Series(series) => self.series.push(series),
+            Item::Policy(policy) => self.policies.push(wire::policy(&policy)),
+            item => return Scanned::of(item).map(Some),
+        }
+        Ok(None)
+    }
+}
+
+/// A node's scan, without any of its records yet.
+fn head(folder: &RunFolder, node: u16) -> io::Result<Scan> {
+    let mut reader = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(node))?;
+    let Some(Item::Header(header)) = reader.next().transpose()?.and_then(|first| first.item) else {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "it does not begin with a header"));
+    };
+    let fingerprint = reader.fingerprint_of_the_rest()?;
+    Ok(Scan { header, series: Vec::new(), policies: Vec::new(), fingerprint, kept_as: node })
+}
+
+impl Scanned {
+    fn of(item: Item) -> io::Result<Self> {
+        Ok(match item {
+            Item::Header(_) => return Err(unreadable("second header", "")),
+            Item::Series(series) => return Err(unreadable("series", &series.series_code)),
+            Item::Policy(_) => return Err(unreadable("policy", "")),
+            Item::Order(order) => Self::Order(wire::order(&order).ok_or_else(|| unreadable("order", &order.order_id))?),
+            Item::Payment(payment) => {
+                Self::Payment(wire::payment(&payment).ok_or_else(|| unreadable("payment of order", &payment.order_id))?)
+            }
+            Item::Refund(refund) => {
+                Self::Refund(wire::refund(&refund).ok_or_else(|| unreadable("refund of order", &refund.order_id))?)
+            }
+            Item::Stamping(stamping) => {
+                let ((order, document), seen) =
+                    wire::stamping(&stamping).ok_or_else(|| unreadable("stamping of order", &stamping.order_id))?;
+                Self::Stamping(order, document, seen)
+            }
+        })
+    }
+
+    fn payment(&self) -> Option<&PaymentName> {
+        match self {
+            Self::Payment(PaymentSeen { payment, .. }) | Self::Refund(RefundSeen { payment, .. }) => Some(payment),
+            Self::Order(_) | Self::Stamping(..) => None,
+        }
+    }
+
+    fn lot(&self, links: &Links) -> usize {
+        match self {
+            Self::Order(seen) => links.of_order(seen.order),
+            Self::Payment(seen) => links.of_payment(&seen.payment, Some(seen.order)),
+            Self::Refund(seen) => links.of_payment(&seen.payment, Some(seen.order)),
+            Self::Stamping(order, ..) => links.of_order(*order),
+        }
+    }
+}
+
+fn unreadable(what: &str, name: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("{what} {name} cannot be what the protocol promises"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gap_names_the_node_and_the_cause() {
+        assert_eq!(gap(2, &io::Error::other("it is torn")), "scan of node 2: it is torn");
+    }
+}

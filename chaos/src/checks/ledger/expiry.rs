@@ -1,0 +1,164 @@
+//! V18: an order has its payment window, no less and not much more, by the tool's own clock, whatever the nodes' clocks did.
+//!
+//! The tool does not know when an entry was committed, but it knows bounds. An order was not placed before its first call was sent;
+//! and whatever answered from an index at or behind an entry shows that the entry was committed by then. If less than the window
+//! lies between the two, the order cannot have had its time, and a payment that came in time met an expired order.
+//!
+//! An order that never expires keeps its stamps from everybody else. So at the end none may wait whose time was over long before, by
+//! the ledger's time or by the tool's, while the cluster took writes.
+
+use crate::checks::evidence::Scan;
+use crate::checks::{Case, Finding, NaturalId};
+use crate::history::{OrderId, OrderSeen, OrderState, Phase};
+use crate::limits;
+use crate::model::{Answer, order_text};
+use crate::util::hash::Set;
+use crate::util::stats::MS;
+
+#[must_use]
+pub fn orders_expire_in_time(case: &Case) -> Finding {
+    let mut finding = Finding::new("V18", "an order waits for its payment as long as it may, whatever a clock does");
+    if let Some(hole) = &case.evidence.log.hole {
+        finding.unsure(hole.clone());
+    }
+    let placed = placed(case);
+    for (id, group) in &case.groups {
+        let NaturalId::Order(order) = id else { continue };
+        if !placed.contains(order) {
+            continue;
+        }
+        finding.checked += 1;
+        let Some(expired) = case.lot.expired.get(order) else { continue };
+        let Some(first) = group.first() else { continue };
+        let Some(known_ns) = case.reach.committed_by(expired.place.log_index) else { continue };
+        let had_ms = known_ns.saturating_sub(first.invoke.at_ns) / MS;
+        let window_ms = u64::try_from(expired.window_ms).unwrap_or(0);
+        if had_ms + limits::CLOCK_SLACK_MS < window_ms {
+            finding.violated(&[first.id()], Some(expired.place.log_index), || {
+                format!("an order that may wait {window_ms} ms had expired {had_ms} ms after its first call")
+            });
+        }
+    }
+    no_order_waits_for_ever(case, &mut finding);
+    finding.unsure_if_empty("no order was placed")
+}
+
+fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
+    let evidence = case.evidence;
+    let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
+    // One that has not got so far may hold it as it was: V1 says so.
+    let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max();
+    for (node, scan, records) in case.scans().filter(|(_, scan, _)| Some(scan.header.applied_index) == furthest) {
+        for order in records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment) {
+            let Some(fresh_ns) = evidence.fresh_write_ns else {
+                finding.doubt(1, "orders wait in replicas, and no fresh write shows that anybody could have expired them");
+                continue;
+            };
+            // Since then somebody was there who could have expired it.
+            let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
+            let late_ms = over_for_ms(case, scan, scan_ns, order).min(well_ms);
+            if late_ms > limits::EXPIRED_WITHIN_MS {
+                finding.violated(&[], Some(order.placed.log_index), || {
+                    let (order, count) = (order_text(order.order), order.quantity);
+                    format!("node {node}: order {order} keeps {count} stamps, unpaid, {late_ms} ms after its time was over")
+                });
+            }
+        }
+    }
+}
+
+/// How long an order's time has been over, by the ledger's time or by the tool's clock; 0 if it is not.
+fn over_for_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 {
+    let ledger_time_ms = scan.header.totals.as_ref().map_or(0, |totals| totals.ledger_time_ms);
+    let by_ledger = u64::try_from(ledger_time_ms.saturating_sub(order.expires_at_ms)).unwrap_or(0);
+    let window_ms = u64::try_from(order.expires_at_ms.saturating_sub(order.placed_at_ms)).unwrap_or(u64::MAX);
+    let placed_ns = case.reach.committed_by(order.placed.log_index).unwrap_or(u64::MAX);
+    let by_tool = (scan_ns.saturating_sub(placed_ns) / MS).saturating_sub(window_ms);
+    by_ledger.max(by_tool)
+}
+
+/// As the log has it.
+fn placed(case: &Case) -> Set<OrderId> {
+    let placed = case.lot.commands.iter().filter(|command| matches!(command.reply.answer, Answer::Placed { .. }));
+    placed.filter_map(|command| command.request.placed_order()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::Evidence;
+    use crate::checks::evidence::{Command, Expiry};
+    use crate::checks::fixtures::{ORDER, at, call, judged, lot, order, place, records, scan, unknown};
+    use crate::model::Reply;
+    use crate::proto::admin::Totals;
+
+    const WINDOW_MS: i64 = 60_000;
+
+    /// What is looked at and broken: an order whose first call was sent at two seconds expired at index 8, and index 9 was shown.
+    fn judge(is_placed: bool, expires: bool, shown_ms: Option<u64>) -> (u64, u64) {
+        let shown = shown_ms.map(|at_ms| (9, at_ms * MS)).into_iter().collect();
+        let mut lot = lot(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
+        let answer = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
+        let reply = Reply { place: at(2), replayed: false, answer };
+        lot.commands.extend(is_placed.then(|| Command { place: at(2), request: place(3), reply }));
+        lot.expired.extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
+        let finding = judged(&Evidence { shown, ..Evidence::default() }, &lot, orders_expire_in_time);
+        (finding.checked, finding.violations)
+    }
+
+    #[test]
+    fn an_order_has_its_window_from_its_first_call_on() {
+        let slack_ms = limits::CLOCK_SLACK_MS;
+        assert_eq!(judge(true, true, Some(62_000)), (1, 0));
+        // Clocks of one machine may differ by so much.
+        assert_eq!(judge(true, true, Some(62_000 - slack_ms)), (1, 0));
+        assert_eq!(judge(true, true, Some(62_000 - slack_ms - 1)), (1, 1));
+        assert_eq!(judge(true, false, Some(3_000)), (1, 0));
+        assert_eq!(judge(true, true, None), (1, 0), "when it was committed, nobody knows");
+        assert_eq!(judge(false, true, Some(3_000)), (0, 0), "it was never placed");
+    }
+
+    /// How many orders wait in vain: one was placed at index 2, which was shown after a second, and may wait for a minute. Of two
+    /// replicas, the first has applied nine entries.
+    fn waiting(state: OrderState, [fresh_ms, scan_ms]: [u64; 2], ledger_time_ms: i64, other_applied: u64) -> u64 {
+        let mut scans = [scan(1, 9), scan(2, other_applied)];
+        scans[0].header.totals = Some(Totals { ledger_time_ms, ..Totals::default() });
+        let mut lot = lot(Vec::new());
+        lot.scans = [(1, records(&[order(state)], &[], &[]))].into_iter().collect();
+        let evidence = Evidence {
+            shown: [(2, 1_000 * MS)].into_iter().collect(),
+            scans: scans.into_iter().map(|scan| (scan.kept_as, scan)).collect(),
+            phases: vec![(scan_ms * MS, Phase::Scan)],
+            fresh_write_ns: Some(fresh_ms * MS),
+            ..Evidence::default()
+        };
+        judged(&evidence, &lot, orders_expire_in_time).violations
+    }
+
+    #[test]
+    fn without_a_fresh_write_nothing_is_known_of_an_order_that_waits() {
+        let mut lot = lot(Vec::new());
+        lot.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
+        let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
+        let finding = judged(&evidence, &lot, orders_expire_in_time).conclude();
+        assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders wait"), "{finding:?}");
+    }
+
+    #[test]
+    fn at_the_end_no_order_waits_whose_time_was_over_long_before() {
+        const LATE_MS: u64 = limits::EXPIRED_WITHIN_MS;
+        let (placed_ms, window_ms) = (1_000, 60_000);
+        let over_ms = placed_ms + window_ms;
+        let waits = |times, ledger_time_ms| waiting(OrderState::AwaitingPayment, times, ledger_time_ms, 9);
+        assert_eq!(waits([2_000, over_ms + LATE_MS], 0), 0);
+        assert_eq!(waits([2_000, over_ms + LATE_MS + 1], 0), 1, "the ledger's time stood still");
+        let took_writes_again_ms = over_ms + 2 * LATE_MS;
+        assert_eq!(waits([took_writes_again_ms, took_writes_again_ms + LATE_MS], 0), 0, "before that nobody may have led");
+        let expires_at_ms = order(OrderState::AwaitingPayment).expires_at_ms;
+        let late_ms = i64::try_from(LATE_MS).unwrap();
+        assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms), 0);
+        assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms + 1), 1, "by the ledger's own time");
+        assert_eq!(waiting(OrderState::Expired, [2_000, 90_000], 0, 9), 0);
+        assert_eq!(waiting(OrderState::AwaitingPayment, [2_000, 90_000], 0, 10), 0, "this replica has not got there yet");
+    }
+}

@@ -1,0 +1,9 @@
+//! Checks of the ledger: durability, serials, stock, money and expiry (V1 to V7, V18).
+
+pub mod accounting;
+pub mod durability;
+pub mod expiry;
+pub mod issued_or_refunded;
+pub mod money;
+pub mod reconciliation;
+pub mod serials;

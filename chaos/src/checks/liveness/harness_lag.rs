@@ -1,0 +1,53 @@
+//! When the tool or the machine under it was late: what was slow then need not be the system.
+
+use std::ops::Range;
+
+use crate::checks::Evidence;
+use crate::history::Purpose;
+use crate::limits;
+use crate::util::stats::MS;
+
+/// Why what was seen in `window` may be the tool's doing, or the machine's.
+pub(crate) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {
+    if !evidence.moments.iter().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {
+        return Some("no write was sent in that time".into());
+    }
+    if let Some(lag_ms) = send_lags_ms(evidence, &window).max().filter(|lag_ms| is_late(*lag_ms)) {
+        return Some(format!("the tool itself sent up to {lag_ms} ms too late"));
+    }
+    let sync_ms = slow_syncs(evidence, &window).map(|sync| length_ms(&sync)).max()?;
+    Some(format!("the machine's own disk took {sync_ms} ms to sync {} bytes", limits::MACHINE_SYNC_BYTES))
+}
+
+/// The share of `window`, from 0 to 1, in which neither was late: a rate over a long time is excused by no more than the rest. Of the
+/// tool it is that of its calls, for a few that were late beside many that were not have taken nothing away.
+pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
+    let sent = send_lags_ms(evidence, window).count();
+    let in_time = send_lags_ms(evidence, window).filter(|lag_ms| !is_late(*lag_ms)).count();
+    let within = |sync: Range<u64>| length_ms(&(sync.start.max(window.start)..sync.end.min(window.end)));
+    let stalled_ms: u64 = slow_syncs(evidence, window).map(within).sum();
+    (in_time as f64 / sent.max(1) as f64 - stalled_ms as f64 / length_ms(window).max(1) as f64).max(0.0)
+}
+
+/// From when a call was due until it left. Of calls that go out one by one the first send waits for nothing but the tool; what goes
+/// through a stream waits for that, and a repetition for what was before it. (To wait for a place on a connection is no excuse: the
+/// places are taken by calls that the node has not answered.)
+fn send_lags_ms(evidence: &Evidence, window: &Range<u64>) -> impl Iterator<Item = u64> {
+    let firsts = evidence.moments.iter().filter(|call| call.purpose == Purpose::Traffic && !call.in_batch);
+    let in_window = firsts.filter(|call| call.invoked_ns >= window.start && call.intended_ns < window.end);
+    in_window.map(|call| length_ms(&(call.intended_ns..call.invoked_ns)))
+}
+
+fn is_late(lag_ms: u64) -> bool {
+    u128::from(lag_ms) > limits::SEND_LAG_MAX.as_millis()
+}
+
+fn slow_syncs(evidence: &Evidence, window: &Range<u64>) -> impl Iterator<Item = Range<u64>> {
+    let syncs = evidence.machine_syncs.iter().map(|sync| sync.at_ns..sync.end_ns());
+    let in_window = syncs.filter(|sync| sync.end > window.start && sync.start < window.end);
+    in_window.filter(|sync| u128::from(length_ms(sync)) > limits::MACHINE_SYNC_MAX.as_millis())
+}
+
+const fn length_ms(time: &Range<u64>) -> u64 {
+    time.end.saturating_sub(time.start) / MS
+}

@@ -1,0 +1,211 @@
+//! Of V14: while no disk has room, new orders are refused by name, and money is taken. Nothing need be written then, so no other bound
+//! would notice a system that keeps both waiting.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::harness_lag::tool_was_late;
+use super::recovery::due_ns;
+use super::timeline::Window;
+use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::{Evidence, Finding};
+use crate::history::{FaultStage, Purpose};
+use crate::scenario::FaultKind;
+
+pub(crate) fn are_answered(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
+    for window in windows.iter().filter(|window| *window.kind == *FaultKind::LowDiskAll.name()) {
+        let Some(during) = without_room_anywhere(evidence, window.fault) else { continue };
+        // A new leader takes orders until it has heard of the others' disks.
+        let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
+        let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
+        if terms.len() > 1 || windows.iter().any(|other| other.overlaps(window)) {
+            finding.unsure(format!("fault {}: an election or another fault came between", window.fault));
+            continue;
+        }
+        for asked in [Asked::NewOrder, Asked::Payment] {
+            have_their_answer(evidence, window.fault, &during, asked, finding);
+        }
+    }
+}
+
+/// From when every node had noticed, until the first had room again.
+fn without_room_anywhere(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
+    let times = |stage| {
+        evidence.faults.iter().filter(move |event| (event.fault, event.stage) == (fault, stage)).map(|event| event.at_ns)
+    };
+    Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
+}
+
+/// Behind each call that leaves time for it, one of its kind has the right answer within `bounds.first_success`. What is sent twice on
+/// purpose shows nothing, nor does an order in a batch: that gets in beside money.
+fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: Asked, finding: &mut Finding) {
+    let (bound_ms, is_order) = (evidence.facts.bounds.first_success_ms, asked == Asked::NewOrder);
+    let counts = |call: &&Moment| {
+        call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && !(is_order && call.in_batch)
+    };
+    let sent = || evidence.moments.iter().filter(|call| during.contains(&call.invoked_ns)).filter(counts);
+    let is_right = |call: &&Moment| if is_order { call.known == Known::DiskLow } else { call.is_written() };
+    let right_ns: BTreeSet<u64> = sent().filter(is_right).map(|call| call.known_ns).collect();
+    let what = if is_order { "new order was refused for want of room" } else { "payment was taken" };
+    let mut has_shown = right_ns.range(during.clone()).next().is_some();
+    let mut was_slow = false;
+    for call in sent() {
+        let within = call.invoked_ns..due_ns(call.invoked_ns, bound_ms);
+        if within.end > during.end {
+            continue;
+        }
+        has_shown = true;
+        finding.checked += 1;
+        if is_order && call.known == Known::Executed {
+            finding
+                .violated(&[call.op.into()], None, || format!("fault {fault}: a new order was taken while no disk had room"));
+        } else if right_ns.range(within.start..=within.end).next().is_none() {
+            let why = format!("fault {fault}: no {what} for {bound_ms} ms");
+            // Later calls are still checked: an order that is taken must not hide behind a slow answer.
+            if std::mem::replace(&mut was_slow, true) {
+                continue;
+            }
+            // A right answer that is late misses an objective. No right answer at all is a wrong result.
+            match (right_ns.is_empty(), tool_was_late(evidence, within)) {
+                (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
+                (true, Some(excuse)) => finding.unsure(format!("{why}; but {excuse}")),
+                (true, None) => finding.violated(&[call.op.into()], None, || why),
+            }
+        }
+    }
+    if !has_shown {
+        finding.unsure(format!("fault {fault}: no {what}, and none was sent early enough to say that it had to be"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::fixtures;
+    use crate::checks::liveness::recovery::bounded_recovery;
+    use crate::checks::liveness::timeline::windows;
+    use crate::history::{Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer};
+    use crate::util::stats::MS;
+
+    fn order(times_ms: [u64; 2], reason: &str) -> Moment {
+        Moment::of(&fixtures::call(
+            1,
+            times_ms.map(|ms| ms * MS),
+            fixtures::place(3),
+            Outcome::NotDone { reason: reason.into() },
+        ))
+    }
+
+    fn refused() -> Moment {
+        order([1_000, 1_001], "DISK_LOW")
+    }
+
+    fn payment(times_ms: [u64; 2]) -> Moment {
+        let taken = fixtures::written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
+        Moment::of(&fixtures::call(2, times_ms.map(|ms| ms * MS), fixtures::pay("one"), taken))
+    }
+
+    fn fault(fault: u32, kind: &str) -> Vec<FaultEvent> {
+        use FaultStage::{Effective, Healed, Injected};
+        let event = |(stage, at_ms): (_, u64)| FaultEvent {
+            at_ns: at_ms * MS,
+            fault,
+            stage,
+            kind: kind.into(),
+            node: 1,
+            role: NodeRole::Leader,
+            term: 1,
+        };
+        [(Injected, 0), (Effective, 900), (Effective, 1_000), (Healed, 4_000), (Healed, 4_100)].map(event).to_vec()
+    }
+
+    /// No disk has room from the first second to the fourth; the bound is two.
+    fn low(moments: &[Moment]) -> Evidence {
+        let facts = RunFacts { bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() }, ..RunFacts::default() };
+        Evidence { moments: moments.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
+    }
+
+    /// Looked at, broken, unsure.
+    fn judged(evidence: &Evidence) -> (u64, u64, usize) {
+        let mut finding = Finding::new("V14", "");
+        are_answered(evidence, &windows(evidence), &mut finding);
+        (finding.checked, finding.violations, finding.inconclusive.len())
+    }
+
+    #[test]
+    fn new_orders_are_refused_by_name_and_in_time() {
+        let with = |order| judged(&low(&[order, payment([1_000, 1_010])]));
+        assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
+        assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
+        assert_eq!(["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))), [(2, 1, 0); 2]);
+    }
+
+    #[test]
+    fn late_refusal_misses_an_objective_and_wrong_refusal_violates_safety() {
+        let safety_violations = |orders: &[Moment]| {
+            let evidence = low(&[orders, &[payment([1_000, 1_010])]].concat());
+            let mut finding = Finding::new("V14", "");
+            are_answered(&evidence, &windows(&evidence), &mut finding);
+            (finding.objectives.violations, finding.safety_violations())
+        };
+        let late = order([1_000, 3_001], "DISK_LOW");
+        assert_eq!(safety_violations(&[late]), (1, 0));
+        assert_eq!(safety_violations(&[order([1_000, 1_001], "OVERLOADED")]), (0, 1));
+        assert_eq!(safety_violations(&[late, Moment { known: Known::Executed, ..refused() }]), (1, 1));
+    }
+
+    #[test]
+    fn no_single_order_is_taken_beside_those_that_are_refused() {
+        let with = |in_batch| {
+            judged(&low(&[refused(), Moment { known: Known::Executed, in_batch, ..refused() }, payment([1_000, 1_010])]))
+        };
+        assert_eq!([with(false), with(true)], [(3, 1, 0), (2, 0, 0)]);
+    }
+
+    #[test]
+    fn a_payment_is_taken_before_there_is_room_again() {
+        let with = |payment| judged(&low(&[refused(), payment]));
+        assert_eq!([with(payment([2_000, 4_000])), with(payment([2_000, 4_001]))], [(2, 0, 0), (2, 1, 0)]);
+        assert_eq!(with(Moment { in_batch: true, ..payment([2_000, 2_010]) }), (2, 0, 0));
+        assert_eq!(
+            [with(payment([2_001, 2_010])), with(payment([2_001, 4_001]))],
+            [(1, 0, 0), (1, 0, 1)],
+            "sent too late to fail"
+        );
+        assert_eq!(with(payment([999, 1_010])), (1, 0, 1), "not every node had noticed");
+    }
+
+    #[test]
+    fn neither_an_earlier_payment_nor_a_repeated_one_makes_up_for_one_that_is_turned_away() {
+        let turned_away = Moment { known: Known::NotInTime, ..payment([1_500, 1_900]) };
+        let beside = |other| judged(&low(&[refused(), turned_away, other])).1;
+        let later = |purpose| beside(Moment { purpose, ..payment([2_500, 2_510]) });
+        assert_eq!([beside(payment([1_000, 1_010])), later(Purpose::Duplicate), later(Purpose::Retry)], [1, 1, 0]);
+    }
+
+    #[test]
+    fn beside_an_election_or_another_fault_nothing_is_known() {
+        let sampled = |at_ms: u64| {
+            let statuses = [(1_000, 1), (at_ms, 2)].map(|(at_ms, term)| StatusSample {
+                at_ns: at_ms * MS,
+                term,
+                ..StatusSample::default()
+            });
+            judged(&Evidence { statuses: statuses.to_vec(), ..low(&[refused(), payment([1_000, 1_010])]) })
+        };
+        assert_eq!([3_999, 4_000].map(sampled), [(0, 0, 1), (2, 0, 0)]);
+        let faults = [fault(1, "low-disk-all"), fault(2, "isolate-leader")].concat();
+        assert_eq!(judged(&Evidence { faults, ..low(&[]) }), (0, 0, 1));
+    }
+
+    #[test]
+    fn where_some_disk_has_room_nobody_need_be_refused() {
+        assert_eq!(judged(&Evidence { faults: fault(1, "low-disk-leader"), ..low(&[]) }), (0, 0, 0));
+    }
+
+    #[test]
+    fn v14_names_the_call_that_went_without_its_answer() {
+        let shown = bounded_recovery(&low(&[refused(), payment([2_000, 4_001])]), &[]).shown;
+        assert_eq!((shown[0].text.as_str(), &shown[0].ops[..]), ("fault 1: no payment was taken for 2000 ms", &[2][..]));
+    }
+}

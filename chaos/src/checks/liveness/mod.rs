@@ -1,0 +1,12 @@
+//! Checks of availability: recovery, overload and resource growth (V14, V15, V22, V23).
+
+pub mod fault_times;
+pub(super) mod harness_lag;
+pub(super) mod low_disks;
+pub mod overload;
+pub mod recovery;
+pub mod resource_growth;
+pub(super) mod shedding;
+pub mod steady_state;
+pub mod timeline;
+pub(super) mod write_stalls;

@@ -1,0 +1,270 @@
+//! V22: under more load than it can serve, the cluster goes on issuing about what it can, and money that was paid is not turned
+//! away where new orders are let in (G10; the second half is `shedding`'s).
+//!
+//! Goodput is judged in scenarios that bring such a load: those with `bounds.goodput_share`. What was issued a second during the surge
+//! (the phase of the faults, behind the time in which the queues fill up) is held against the best that the same run showed in any
+//! stretch of its arrivals that is as long as the warm-up: a few seconds may be a queue that runs empty, between two flushes. Much of
+//! any such stretch is an overload already, so the peak is no less than what the cluster served before the arrivals, to buyers who
+//! waited for each other. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the run inconclusive,
+//! if the time that was lost so can explain what is missing.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::harness_lag::{share_on_time, tool_was_late};
+use super::shedding::payments_are_let_in;
+use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::{Evidence, Finding};
+use crate::history::{Phase, Purpose};
+use crate::limits;
+use crate::util::stats::MS;
+use crate::util::stats::tenths;
+
+/// Share of the surge that is not counted.
+const SETTLING_PARTS: u64 = 4;
+/// From so many times the peak on, the surge is one.
+const OVERLOAD: f64 = 2.0;
+
+/// Of a run with a surge: what was issued, and what was offered. Orders a second.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Goodput {
+    /// The most in any stretch of the run's arrivals that is as long as its warm-up, or before them.
+    pub peak_per_s: f64,
+    /// In the surge, behind its first quarter.
+    pub surge_per_s: f64,
+    /// New orders that buyers wanted to place in that time.
+    pub offered_per_s: f64,
+}
+
+#[must_use]
+pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
+    let mut finding = Finding::new("V22", "under overload: goodput stays, and no payment is shed where orders are let in");
+    let share = evidence.facts.bounds.goodput_share;
+    payments_are_let_in(evidence, share.is_some(), &mut finding);
+    if let Some(share) = share {
+        judge_goodput(evidence, share, &mut finding);
+    }
+    finding
+}
+
+/// `None`: the run has no surge, or not all of its phases.
+#[must_use]
+pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
+    evidence.facts.bounds.goodput_share?;
+    let surge = surge(evidence)?;
+    let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
+    let (warm_up_ns, surge) = (surge.start.saturating_sub(arrivals.start), counted(&surge));
+    let of = |asked, at_ns: fn(&Moment) -> u64, counts: fn(&Moment) -> bool| {
+        let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
+        let mut times: Vec<u64> = calls.map(at_ns).collect();
+        times.sort_unstable();
+        times
+    };
+    let issues = of(Asked::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
+    let offered = of(Asked::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
+    Some(Goodput {
+        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns).max(pace(&issues, arrivals.start))),
+        surge_per_s: tenths(per_s(&issues, &surge)),
+        offered_per_s: tenths(per_s(&offered, &surge)),
+    })
+}
+
+fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
+    let (Some(surge), Some(goodput)) = (surge(evidence), goodput(evidence)) else {
+        finding.unsure("the phases of the run are not known");
+        return;
+    };
+    finding.checked += 1;
+    let is_shed = |call: &&Moment| call.asked == Asked::NewOrder && call.known == Known::Shed;
+    let has_shed = evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
+    if !has_shed {
+        finding.unsure("no order was turned away: there was no overload");
+    }
+    let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
+    if surge_per_s < share * peak_per_s {
+        let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered, at the run's best {peak_per_s}");
+        let counted = counted(&surge);
+        let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
+        finding.missed_unless(tool_was_late(evidence, counted).filter(|_| is_explained), &[], why);
+    }
+    if has_shed && offered_per_s < OVERLOAD * peak_per_s {
+        finding
+            .unmeasured(format!("{offered_per_s} orders/s were offered where {peak_per_s} were issued: that is no overload"));
+    }
+}
+
+fn surge(evidence: &Evidence) -> Option<Range<u64>> {
+    Some(evidence.phase_start(Phase::Faults)?..evidence.phase_start(Phase::Heal)?)
+}
+
+/// Behind the time in which the load changed.
+fn counted(surge: &Range<u64>) -> Range<u64> {
+    surge.start + surge.end.saturating_sub(surge.start) / SETTLING_PARTS..surge.end
+}
+
+/// `times_ns` in their order.
+fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
+    let count = times_ns.partition_point(|at| *at < within.end) - times_ns.partition_point(|at| *at < within.start);
+    let length_ms = within.end.saturating_sub(within.start) / MS;
+    if length_ms == 0 { 0.0 } else { count as f64 * 1_000.0 / length_ms as f64 }
+}
+
+/// While the tool found out what the cluster serves; 0 if it did not.
+fn pace(times_ns: &[u64], arrivals_ns: u64) -> f64 {
+    let Some(first_ns) = times_ns.first() else { return 0.0 };
+    let after = |time: Duration| (first_ns + time.as_secs() * 1_000 * MS).min(arrivals_ns);
+    per_s(times_ns, &(after(limits::PACE_BEGINS)..after(limits::PACE_LASTS)))
+}
+
+/// In the best stretch of `length_ns` that is all within.
+fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
+    let starts = times_ns.iter().filter(|at| **at >= within.start && *at + length_ns <= within.end);
+    starts.map(|start| per_s(times_ns, &(*start..start + length_ns))).fold(0.0, f64::max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::evidence::Ended;
+    use crate::history::MachineSync;
+
+    const S: u64 = 1_000 * MS;
+
+    fn call(at_ns: u64, asked: Asked, known: Known) -> Moment {
+        Moment {
+            invoked_ns: at_ns,
+            intended_ns: at_ns,
+            ended_ns: at_ns,
+            known_ns: at_ns,
+            index: 0,
+            op: 0,
+            session: 0,
+            node: 1,
+            asked,
+            purpose: Purpose::Traffic,
+            ended: Ended::Written,
+            known,
+            in_batch: false,
+        }
+    }
+
+    /// A warm-up of ten seconds and a surge of twenty, in each of which so many orders were issued in each second.
+    fn run(issued_per_s: impl Fn(u64) -> u64) -> Evidence {
+        let mut evidence = Evidence {
+            phases: vec![(0, Phase::WarmUp), (10 * S, Phase::Faults), (30 * S, Phase::Heal)],
+            ..Evidence::default()
+        };
+        evidence.facts.bounds.goodput_share = Some(0.9);
+        for second in 0..30 {
+            let count = issued_per_s(second);
+            let at = |nth| second * S + nth * S / count;
+            evidence.moments.extend((0..count).map(|nth| call(at(nth), Asked::Payment, Known::Issued)));
+            // Three times as many come as are served.
+            evidence.moments.extend((0..3 * count).map(|nth| call(at(nth / 3), Asked::NewOrder, Known::Shed)));
+        }
+        evidence
+    }
+
+    fn judged(evidence: &Evidence) -> (u64, Vec<String>) {
+        let finding = overload_is_shed_in_order(evidence);
+        (finding.violations, finding.inconclusive)
+    }
+
+    #[test]
+    fn what_the_surge_issues_is_held_against_the_best_that_the_run_showed() {
+        assert_eq!(judged(&run(|_| 100)), (0, vec![]));
+        // Little is offered at first; then the cluster issues what it can, and does not keep that up.
+        let falls_to = |rest| {
+            run(|second| match second {
+                0..5 => 48,
+                5..15 => 100,
+                _ => rest,
+            })
+        };
+        assert_eq!(goodput(&falls_to(49)), Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 }));
+        assert_eq!(judged(&falls_to(89)), (1, vec![]));
+        assert_eq!(judged(&falls_to(90)), (0, vec![]));
+    }
+
+    #[test]
+    fn who_slows_down_as_soon_as_the_load_climbs_is_held_to_what_it_served_before() {
+        let mut evidence = run(|second| if (2..10).contains(&second) { 100 } else { 67 });
+        evidence.phases = vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
+        assert_eq!(goodput(&evidence), Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 }));
+        assert_eq!(judged(&evidence), (1, vec![]));
+    }
+
+    #[test]
+    fn a_queue_that_runs_empty_is_no_peak() {
+        let catches_up = |second| match second {
+            2..6 => 80,
+            6..10 => 120,
+            _ => 100,
+        };
+        assert_eq!(judged(&run(catches_up)), (0, vec![]));
+    }
+
+    /// Violations, and whether it was excused, of a run that issues half of the 90 a second that are asked for in the 15 s that count.
+    fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
+        let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
+        alter(&mut evidence);
+        let (violations, unsure) = judged(&evidence);
+        (violations, unsure.iter().any(|why| why.contains("; but ")))
+    }
+
+    #[test]
+    fn a_tool_that_was_late_excuses_no_more_than_the_share_of_its_calls_that_were() {
+        let late = |seconds: Range<u64>| {
+            of_half(|evidence| {
+                let calls = evidence.moments.iter_mut().filter(|call| seconds.contains(&(call.intended_ns / S)));
+                calls.for_each(|call| call.invoked_ns += S);
+            })
+        };
+        assert_eq!([late(20..27), late(20..28)], [(1, false), (0, true)]);
+        assert_eq!(of_half(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)), (0, true), "it sent nothing");
+    }
+
+    #[test]
+    fn slow_syncs_of_the_machine_excuse_no_more_than_the_time_that_they_took_of_the_surge() {
+        let syncs = |times_ms: &[(u64, u64)]| {
+            let sync = |(at_ms, took_ms): &(u64, u64)| MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS };
+            of_half(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
+        };
+        assert_eq!([7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])), [(1, false), (0, true)]);
+        assert_eq!([26_501, 26_500].map(|at_ms| syncs(&[(10_000, 9_000), (at_ms, 9_000)])), [(1, false), (0, true)]);
+    }
+
+    #[test]
+    fn a_surge_in_which_nothing_was_turned_away_shows_nothing() {
+        let mut evidence = run(|_| 100);
+        evidence.moments.retain(|call| call.known != Known::Shed);
+        assert_eq!(judged(&evidence), (0, vec!["no order was turned away: there was no overload".to_owned()]));
+    }
+
+    #[test]
+    fn each_payment_is_looked_at_and_the_goodput_once() {
+        assert_eq!(overload_is_shed_in_order(&run(|_| 100)).checked, 30 * 100 + 1);
+    }
+
+    #[test]
+    fn an_overload_offers_twice_the_peak_and_has_orders_turned_away() {
+        let offered = |count: u64, known| {
+            let mut evidence = run(|_| 100);
+            evidence.moments.retain(|call| call.asked == Asked::Payment);
+            evidence.moments.extend((0..30 * count).map(|nth| call(nth * S / count, Asked::NewOrder, known)));
+            judged(&evidence).1
+        };
+        assert!(offered(200, Known::Shed).is_empty());
+        assert_eq!(offered(199, Known::Shed), ["199 orders/s were offered where 100 were issued: that is no overload"]);
+        assert_eq!(offered(200, Known::Executed), ["no order was turned away: there was no overload"]);
+    }
+
+    #[test]
+    fn what_is_issued_after_the_surge_is_no_peak() {
+        let mut evidence = run(|_| 100);
+        evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, Asked::Payment, Known::Issued)));
+        assert_eq!(judged(&evidence), (0, vec![]));
+    }
+}

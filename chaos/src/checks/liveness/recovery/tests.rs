@@ -1,0 +1,436 @@
+//! Each bound of V14, at its edge.
+
+use super::*;
+use crate::checks::liveness::timeline::acknowledged_writes;
+use crate::history::{FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep, RunFacts};
+
+fn written(sent_ms: u64, answered_ms: u64) -> Acknowledged {
+    let invoked_ns = sent_ms * MS;
+    Acknowledged { intended_ns: invoked_ns, invoked_ns, returned_ns: answered_ms * MS }
+}
+
+#[test]
+fn quick_answers_to_what_was_sent_before_the_fault_are_no_recovery() {
+    let fired_ns = 1_000 * MS;
+    let evidence = killed(0, |_| u64::MAX);
+    let before = vec![written(998, 1_001); WINDOW_WRITES_MIN];
+    let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
+    let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
+    let back = |writes: &[&[Acknowledged]]| quick_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS);
+    assert_eq!(back(&[&before, &slow]), Some(false));
+    assert_eq!(back(&[&before, &quick, &slow]), Some(true));
+    assert_eq!(back(&[&before]), None, "nothing that was sent after the fault was answered");
+}
+
+/// A call of a buyer's, milliseconds; it was never answered if it ended at `u64::MAX`.
+fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::checks::evidence::Op {
+    use crate::checks::fixtures;
+    let outcome = fixtures::written(5, crate::history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
+    let mut op = fixtures::call(op, [sent_ms * MS, ended_ms.saturating_mul(MS)], fixtures::place(3), outcome);
+    if ended_ms == u64::MAX {
+        op.answers.clear();
+    }
+    op
+}
+
+/// The leader is killed after a second. Buyers come every 10 ms until `end_ms`; who comes after the kill is answered when
+/// `answered` says.
+fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
+    let before = (0..100).map(|nth| call(nth, nth * 10, nth * 10 + 5));
+    let after = (100..end_ms / 10).map(|nth| call(nth, nth * 10, answered(nth * 10)));
+    let fault = |stage| FaultEvent {
+        at_ns: 1_000 * MS,
+        fault: 1,
+        stage,
+        kind: "kill-leader".into(),
+        node: 1,
+        role: NodeRole::Leader,
+        term: 1,
+    };
+    let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
+    let bounds =
+        Bounds { first_success_ms: 500, p99_recovery_ms: 2_000, p99_factor: 2.0, p99_floor_ms: 50, ..Bounds::default() };
+    Evidence {
+        moments: before.chain(after).map(|op| Moment::of(&op)).collect(),
+        faults: vec![
+            FaultEvent { at_ns: 0, ..fault(FaultStage::Planned) },
+            fault(FaultStage::Injected),
+            fault(FaultStage::Effective),
+        ],
+        processes: [1, 2, 3].map(ready).to_vec(),
+        facts: RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() },
+        ..Evidence::default()
+    }
+}
+
+/// What was looked at, broken, and unsure.
+fn judged(evidence: &Evidence) -> (u64, u64, usize) {
+    let finding = bounded_recovery(evidence, &acknowledged_writes(evidence));
+    (finding.checked, finding.violations, finding.inconclusive.len())
+}
+
+fn told(evidence: &Evidence) -> Vec<String> {
+    bounded_recovery(evidence, &acknowledged_writes(evidence)).shown.into_iter().map(|shown| shown.text).collect()
+}
+
+const LONG_MS: u64 = 8_000;
+
+/// Its disk is full after a second, and it ends after four. From two seconds on nothing is answered for `pause_ms`.
+fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
+    let mut evidence =
+        killed(LONG_MS, move |sent_ms| if sent_ms < 2_000 { sent_ms + 5 } else { (sent_ms + 5).max(2_000 + pause_ms) });
+    evidence.faults.iter_mut().for_each(|event| event.kind = "fill-disk-leader".into());
+    evidence.faults[2].at_ns = 4_000 * MS;
+    evidence
+}
+
+#[test]
+fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
+    assert_eq!([500, 501].map(|pause_ms| judged(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
+    let mut beside = hangs_on_a_full_disk(501);
+    let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
+        at_ns: at_ms * MS,
+        fault: 2,
+        stage,
+        kind: "pause-follower".into(),
+        node: 2,
+        ..beside.faults[1].clone()
+    };
+    let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
+    beside.faults.extend(pause);
+    assert_eq!(judged(&beside).1, 0, "the pause is another fault's");
+}
+
+#[test]
+fn a_node_that_hangs_on_a_full_disk_is_watched_behind_the_last_arrival() {
+    let violations = |pause_ms| {
+        let mut evidence = hangs_on_a_full_disk(pause_ms);
+        let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
+        behind.for_each(|call| call.asked = crate::checks::evidence::Asked::Payment);
+        judged(&evidence).1
+    };
+    assert_eq!([500, 501].map(violations), [0, 1]);
+}
+
+#[test]
+fn behind_the_last_arrival_a_pause_lasts_as_long_as_somebody_waits() {
+    let refused = |times_ms: &[(u64, u64)]| {
+        let mut evidence = hangs_on_a_full_disk(0);
+        evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
+        let payment = |(sent_ms, ended_ms): &(u64, u64)| Moment {
+            asked: crate::checks::evidence::Asked::Payment,
+            ended: crate::checks::evidence::Ended::NotDone,
+            ..Moment::of(&call(999, *sent_ms, *ended_ms))
+        };
+        evidence.moments.extend(times_ms.iter().map(payment));
+        judged(&evidence).1
+    };
+    assert_eq!([2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])), [1, 0]);
+}
+
+/// Service is back at once, and for two seconds. From 3 s on nothing is answered for `pause_ms`.
+fn relapses(pause_ms: u64) -> Evidence {
+    killed(LONG_MS, move |sent_ms| if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) })
+}
+
+fn with_event(mut evidence: Evidence, (fault, stage, kind): (u32, FaultStage, &str), at_ms: u64) -> Evidence {
+    evidence.faults.push(FaultEvent { fault, stage, kind: kind.into(), at_ns: at_ms * MS, ..evidence.faults[1].clone() });
+    evidence
+}
+
+#[test]
+fn service_that_was_back_does_not_go_away_again() {
+    assert_eq!([500, 501, LONG_MS].map(|pause_ms| judged(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
+}
+
+#[test]
+fn a_pause_counts_from_when_somebody_wanted_to_write() {
+    let until = |until_ms: u64, alter: fn(&mut Moment)| {
+        let mut evidence = relapses(2_000);
+        evidence.moments.iter_mut().filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns)).for_each(alter);
+        judged(&evidence)
+    };
+    let reads = |call: &mut Moment| call.asked = crate::checks::evidence::Asked::Read;
+    assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
+    assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
+    assert_eq!(until(4_500, |call| call.asked = crate::checks::evidence::Asked::Payment), (2, 1, 0));
+    assert_eq!(until(4_500, |call| call.invoked_ns = 4_500 * MS), (2, 0, 1), "the tool itself was late");
+}
+
+#[test]
+fn a_fault_starts_the_bound_anew_also_if_it_does_not_land() {
+    let fired_at = |at_ms| told(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
+    let of = |fault| [format!("fault {fault}: beside a healthy majority no write succeeded for 501 ms, the bound is 500 ms")];
+    assert!(fired_at(3_500).is_empty());
+    assert_eq!([fired_at(3_501), fired_at(3_499)], [of(1), of(2)]);
+}
+
+#[test]
+fn nothing_need_be_written_while_the_majority_is_gone_again() {
+    let back_at = |at_ms: u64| {
+        let mut evidence = relapses(2_000);
+        let steps = [(3_000, ProcessStep::Exited { code: None, signal: Some(9) }), (at_ms, ProcessStep::Ready)];
+        evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent { at_ns: at_ms * MS, node: 2, step }));
+        judged(&evidence).1
+    };
+    assert_eq!([4_499, 4_500].map(back_at), [1, 0]);
+}
+
+#[test]
+fn nothing_need_be_written_while_no_disk_has_room() {
+    let low = |kind| with_event(relapses(2_000), (2, FaultStage::Injected, kind), 2_900);
+    let until = |kind, at_ms| judged(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
+    assert_eq!([until("low-disk-all", 4_499), until("low-disk-all", 4_500), until("low-disk-leader", 4_500)], [1, 0, 1]);
+    assert_eq!(judged(&low("low-disk-all")).1, 0, "the run was stopped before they had room");
+}
+
+#[test]
+fn the_first_write_after_a_fault_succeeds_within_its_bound() {
+    // Nothing is answered before, all at once then.
+    let first_at = |first_ms: u64| judged(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
+    assert_eq!(first_at(1_500), (2, 0, 0));
+    assert_eq!(first_at(1_501), (2, 1, 0));
+    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "never, and so not quick either");
+}
+
+#[test]
+fn a_trickle_of_answers_is_no_recovery_unless_calls_were_a_trickle_too() {
+    let trickle = || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
+    assert_eq!(told(&trickle()), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
+    // The two seconds that count begin with the kill, and ask for eighty calls.
+    let others_from = |from_ms: u64, alter: fn(&mut Moment)| {
+        let mut evidence = trickle();
+        evidence.moments.iter_mut().filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns)).for_each(alter);
+        judged(&evidence)
+    };
+    let repeats = |call: &mut Moment| call.purpose = Purpose::Retry;
+    assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
+    assert_eq!(others_from(1_790, |call| call.asked = crate::checks::evidence::Asked::Read), (1, 0, 1));
+    assert_eq!(judged(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
+    let mut alone = trickle();
+    alone.processes.push(ProcessEvent {
+        at_ns: 1_790 * MS,
+        node: 2,
+        step: ProcessStep::Exited { code: None, signal: Some(9) },
+    });
+    assert_eq!(judged(&alone), (1, 0, 1), "the majority was gone again");
+}
+
+#[test]
+fn writes_are_quick_again_within_their_bound() {
+    // Who comes before is answered 300 ms later, and the seconds that count begin with the kill.
+    let slow_until =
+        |until_ms: u64| judged(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }));
+    assert_eq!(slow_until(1_690), (2, 0, 0));
+    assert_eq!(slow_until(2_000), (2, 1, 0));
+    assert_eq!(slow_until(LONG_MS), (2, 1, 0));
+    let floor = judged(&killed(LONG_MS, |sent_ms| sent_ms + 50));
+    let above = judged(&killed(LONG_MS, |sent_ms| sent_ms + 51));
+    assert_eq!((floor, above), ((2, 0, 0), (2, 1, 0)));
+    let mut by_factor = killed(LONG_MS, |sent_ms| sent_ms + 51);
+    by_factor.facts.bounds.p99_factor = 11.0;
+    assert_eq!(judged(&by_factor), (2, 0, 0), "eleven times what it was before");
+}
+
+/// Every tenth who comes after the fault waits at node 1 until the bound is long over.
+fn some_are_kept_waiting(kind: &str) -> Evidence {
+    let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + if sent_ms % 100 == 0 { 5_000 } else { 5 });
+    evidence.moments.iter_mut().for_each(|call| call.node = if call.invoked_ns % (100 * MS) == 0 { 1 } else { 2 });
+    evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
+    evidence
+}
+
+#[test]
+fn quick_answers_to_most_are_no_recovery_while_the_others_are_kept_waiting() {
+    let mut evidence = some_are_kept_waiting("isolate-leader");
+    assert_eq!(judged(&evidence), (2, 1, 0));
+    evidence
+        .moments
+        .iter_mut()
+        .filter(|call| call.node == 1)
+        .for_each(|call| call.asked = crate::checks::evidence::Asked::Read);
+    assert_eq!(judged(&evidence), (2, 0, 0), "it is a bound of writes");
+}
+
+#[test]
+fn a_paused_node_is_not_blamed_for_who_waits_there_until_it_is_resumed() {
+    let mut evidence = some_are_kept_waiting("pause-leader");
+    assert_eq!(judged(&evidence), (2, 0, 0));
+    let resumed = FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
+    evidence.faults.push(resumed);
+    assert_eq!(judged(&evidence), (2, 1, 0));
+    let mut another = some_are_kept_waiting("pause-leader");
+    another.faults.iter_mut().for_each(|event| event.node = 3);
+    assert_eq!(judged(&another), (2, 1, 0));
+}
+
+#[test]
+fn a_second_has_the_waits_of_those_who_came_in_it() {
+    let two_wait_from = |first_ms: u64| {
+        let evidence =
+            killed(LONG_MS, move |sent_ms| sent_ms + if (first_ms..first_ms + 20).contains(&sent_ms) { 900 } else { 5 });
+        p99_of_waits(&evidence, 2_000 * MS) == Some(900 * MS)
+    };
+    assert_eq!([1_980, 2_000, 2_980, 2_990].map(two_wait_from), [false, true, true, false]);
+}
+
+#[test]
+fn a_write_counts_from_when_a_majority_is_healthy() {
+    // The third node is ready 200 ms after the kill; whoever was answered before that was answered by nobody knows whom.
+    let first_at = |first_ms: u64| {
+        let mut evidence = killed(LONG_MS, move |sent_ms| if sent_ms == 1_050 { 1_100 } else { first_ms.max(sent_ms + 5) });
+        evidence.processes[2].at_ns = 1_200 * MS;
+        judged(&evidence).1
+    };
+    assert_eq!((first_at(1_700), first_at(1_701)), (0, 1));
+    let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
+    let mut evidence = killed(LONG_MS, at_that_moment);
+    evidence.processes[2].at_ns = 1_200 * MS;
+    assert_eq!(told(&evidence), ["fault 1: beside a healthy majority no write succeeded for 600 ms, the bound is 500 ms"]);
+}
+
+#[test]
+fn a_second_has_the_writes_that_were_answered_in_it() {
+    let at = |answered_ms: u64| vec![written(answered_ms - 5, answered_ms); WINDOW_WRITES_MIN];
+    let p99 = |writes: &[Acknowledged]| p99_of_window(writes, 0, 1_000 * MS);
+    assert_eq!((p99(&at(999)), p99(&at(1_000))), (None, Some(5 * MS)));
+    assert_eq!((p99(&at(1_999)), p99(&at(2_000))), (Some(5 * MS), None));
+}
+
+#[test]
+fn the_baseline_is_of_what_was_answered_before_the_fault() {
+    let evidence = killed(2_000, |_| u64::MAX);
+    let before = |last_ms| {
+        let writes = [vec![written(100, 105); WINDOW_WRITES_MIN - 1], vec![written(900, last_ms)]].concat();
+        baseline(&evidence, &writes).is_some()
+    };
+    assert!(before(999) && !before(1_000));
+}
+
+#[test]
+fn what_is_late_is_told_in_milliseconds() {
+    assert_eq!(told(&killed(LONG_MS, |sent_ms| sent_ms + 300)), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
+    assert_eq!(told(&first_write_is_late()), ["fault 1: the first write succeeded after 600 ms, the bound is 500 ms"]);
+}
+
+#[test]
+fn where_the_tool_sent_reads_alone_no_write_was_late() {
+    let mut evidence = first_write_is_late();
+    for call in evidence.moments.iter_mut().filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns)) {
+        call.asked = crate::checks::evidence::Asked::Read;
+    }
+    assert_eq!(judged(&evidence), (2, 0, 1));
+}
+
+#[test]
+fn the_next_fault_or_the_last_arrival_excuses_what_lies_behind_it() {
+    let silent = |end_ms| killed(end_ms, |_| u64::MAX);
+    // The last buyer comes ten milliseconds before the end.
+    assert_eq!(judged(&silent(1_510)).1, 1);
+    assert_eq!(judged(&silent(1_500)), (0, 0, 2));
+    let cut_by = |at_ms| {
+        let mut evidence = silent(LONG_MS);
+        let next: Vec<FaultEvent> =
+            evidence.faults.iter().map(|event| FaultEvent { fault: 2, at_ns: at_ms * MS, ..event.clone() }).collect();
+        evidence.faults.extend(next);
+        // Only the first is looked at: nothing is left after the other.
+        evidence.moments.retain(|call| call.invoked_ns <= (at_ms + 100) * MS);
+        judged(&evidence).1
+    };
+    assert_eq!((cut_by(1_500), cut_by(1_499)), (1, 0));
+}
+
+#[test]
+fn where_a_majority_is_never_healthy_again_nothing_is_known() {
+    let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
+    evidence.processes.truncate(1);
+    let (checked, violations, unsure) = judged(&evidence);
+    assert_eq!((checked, violations, unsure), (0, 0, 3), "and neither bound could be broken");
+}
+
+/// By a tenth of a second; the next second is quick.
+fn first_write_is_late() -> Evidence {
+    killed(LONG_MS, |sent_ms| 1_600.max(sent_ms + 5))
+}
+
+#[test]
+fn what_the_tool_sent_too_late_is_its_own() {
+    let late = |late_ms: u64| {
+        let mut evidence = first_write_is_late();
+        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
+        call.intended_ns = call.invoked_ns - late_ms * MS;
+        judged(&evidence).1
+    };
+    assert_eq!((late(200), late(201)), (1, 0));
+    // Of streams and repetitions, the wait is not the tool's.
+    for alter in [|call: &mut Moment| call.in_batch = true, |call: &mut Moment| call.purpose = Purpose::Retry] {
+        let mut evidence = first_write_is_late();
+        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
+        call.intended_ns = call.invoked_ns - 300 * MS;
+        alter(call);
+        assert_eq!(judged(&evidence).1, 1);
+    }
+    // What was sent before the fault, or wanted only after the bound, excuses nothing.
+    for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
+        let mut evidence = first_write_is_late();
+        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
+        call.intended_ns = call.invoked_ns - 300 * MS;
+        assert_eq!(judged(&evidence).1, violations, "{sent_ms}");
+    }
+}
+
+#[test]
+fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
+    let fresh = |calls: &[(u16, Known)], history_is_cut| {
+        let of = |&(node, known)| Moment { node, known, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
+        let mut finding = Finding::new("V14", "");
+        fresh_writes(
+            &Evidence { moments: calls.iter().map(of).collect(), history_is_cut, ..Evidence::default() },
+            &mut finding,
+        );
+        (finding.checked, finding.violations, finding.inconclusive.len())
+    };
+    let all = [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
+    let but_one = [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone), (3, Known::Executed)];
+    assert_eq!([fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)], [(4, 0, 0), (4, 1, 0), (4, 0, 1)]);
+    let mut none = Finding::new("V14", "");
+    fresh_writes(&Evidence::default(), &mut none);
+    assert_eq!((none.checked, none.violations), (0, 0));
+}
+
+#[test]
+fn only_a_node_that_was_killed_before_its_fresh_write_is_not_blamed_for_it() {
+    let ended = |at_ms: u64, node, code, signal| {
+        let fresh = Moment { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
+        let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
+        let processes = vec![ready, ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } }];
+        let mut finding = Finding::new("V14", "");
+        fresh_writes(&Evidence { moments: vec![fresh], processes, ..Evidence::default() }, &mut finding);
+        (finding.violations, finding.inconclusive.len())
+    };
+    assert_eq!(ended(10, 2, None, Some(SIGKILL)), (0, 1));
+    assert_eq!(ended(11, 2, None, Some(SIGKILL)), (1, 0), "every run ends its nodes");
+    assert_eq!(ended(10, 1, None, Some(SIGKILL)), (1, 0), "another node");
+    assert_eq!(ended(10, 2, Some(101), None), (1, 0), "it panicked");
+}
+
+#[test]
+fn a_slow_sync_of_the_machine_excuses_the_window_that_it_reaches_into() {
+    let excuses = |at_ms: u64, took_ms: u64| {
+        let mut evidence = killed(2_000, |_| u64::MAX);
+        evidence.machine_syncs.push(MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS });
+        tool_was_late(&evidence, 1_000 * MS..1_500 * MS).is_some()
+    };
+    assert!(excuses(1_100, 201) && !excuses(1_100, 200));
+    assert!(excuses(701, 300) && !excuses(700, 300));
+    assert!(excuses(1_499, 300) && !excuses(1_500, 300));
+}
+
+#[test]
+fn capacity_probe_before_the_warm_up_is_no_baseline() {
+    let mut evidence = killed(0, |_| u64::MAX);
+    let writes = [vec![written(0, 400); WINDOW_WRITES_MIN], vec![written(600, 610); WINDOW_WRITES_MIN]].concat();
+    assert_eq!(baseline(&evidence, &writes), Some(400 * MS));
+    evidence.phases.push((500 * MS, crate::history::Phase::WarmUp));
+    assert_eq!(baseline(&evidence, &writes), Some(10 * MS));
+}

@@ -1,0 +1,219 @@
+//! V23: under a steady load and fault after fault, a node takes no more of the machine in the end than it did before.
+//!
+//! Judged in scenarios with `bounds.growth`. The phase of the faults has three thirds: in the first caches fill, and the last is held
+//! against the second, by their medians, because buffers and logs fill and are emptied by turns. Memory and descriptors are those of one
+//! process: a node that was started again has given back what it leaked, and shows nothing. The ledger keeps every order for ever, so
+//! what must not grow there is what one order takes.
+//!
+//! A run that is too short for caches to fill, such as an overload, has `bounds.memory` in its place.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::checks::{Evidence, Finding};
+use crate::history::{Footprint, Phase};
+use crate::util::stats::{float, grouped, percentile};
+
+/// Samples that a third needs for its median to mean something.
+const SAMPLES_MIN: usize = 5;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Resource {
+    MemoryKib,
+    Descriptors,
+    LogKib,
+    LedgerBytesPerOrder,
+}
+
+impl Resource {
+    const ALL: [Self; 4] = [Self::MemoryKib, Self::Descriptors, Self::LogKib, Self::LedgerBytesPerOrder];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::MemoryKib => "KiB of memory",
+            Self::Descriptors => "descriptors",
+            Self::LogKib => "KiB of log",
+            Self::LedgerBytesPerOrder => "bytes of ledger an order",
+        }
+    }
+
+    fn goes_with_the_process(self) -> bool {
+        matches!(self, Self::MemoryKib | Self::Descriptors)
+    }
+
+    fn of(self, taken: &Footprint, orders_issued: impl FnOnce() -> Option<u64>) -> Option<u64> {
+        match self {
+            Self::MemoryKib => Some(taken.resident_bytes >> 10),
+            Self::Descriptors => Some(taken.descriptors),
+            Self::LogKib => Some(taken.log_bytes >> 10),
+            Self::LedgerBytesPerOrder => taken.ledger_bytes.checked_div(orders_issued()?),
+        }
+    }
+}
+
+/// One resource of one node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Growth {
+    pub node: u16,
+    pub resource: Resource,
+    /// In each third of the phase of the faults.
+    pub medians: [u64; 3],
+}
+
+impl fmt::Display for Growth {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "node {}, third by third: {} {}", self.node, self.medians.map(grouped).join(" → "), self.resource.name())
+    }
+}
+
+fn finding() -> Finding {
+    Finding::new("V23", "what a node takes of the machine is bounded")
+}
+
+/// `None`: the scenario does not ask.
+#[must_use]
+pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
+    let bytes_max = evidence.facts.bounds.memory_bytes?;
+    let mut finding = finding().unsure_if_empty("node whose memory was seen");
+    for (node, samples) in &evidence.footprints {
+        finding.checked += samples.len() as u64;
+        if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes_max).max().filter(|most| *most > bytes_max) {
+            finding.violated(&[], None, || format!("node {node} had {} MiB resident, at most {}", most >> 20, bytes_max >> 20));
+        }
+    }
+    Some(finding)
+}
+
+/// `None`: the scenario does not ask.
+#[must_use]
+pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
+    let allowed = 1.0 + evidence.facts.bounds.growth_share?;
+    let mut finding = finding();
+    let growths = growths(evidence);
+    for growth in &growths {
+        finding.checked += 1;
+        let [_, before, in_the_end] = growth.medians.map(float);
+        if in_the_end > allowed * before {
+            finding.violated(&[], None, || growth.to_string());
+        }
+    }
+    for unseen in Resource::ALL.into_iter().filter(|resource| growths.iter().all(|growth| growth.resource != *resource)) {
+        finding.unsure(format!("{}: no node was seen for long enough without a new start", unseen.name()));
+    }
+    Some(finding)
+}
+
+/// All that were seen throughout.
+#[must_use]
+pub fn growths(evidence: &Evidence) -> Vec<Growth> {
+    let of_nodes = |resource| evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource));
+    Resource::ALL.into_iter().flat_map(of_nodes).collect()
+}
+
+fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> {
+    let samples = evidence.footprints.get(&node)?;
+    if resource.goes_with_the_process() && samples.windows(2).any(|pair| pair[0].1.pid != pair[1].1.pid) {
+        return None;
+    }
+    let from_ns = evidence.phase_start(Phase::Faults)?;
+    let third_ns = evidence.phase_start(Phase::Heal)?.saturating_sub(from_ns) / 3;
+    let median = |nth: u64| {
+        let third = from_ns + nth * third_ns..from_ns + (nth + 1) * third_ns;
+        let within = samples.iter().filter(|(at_ns, _)| third.contains(at_ns));
+        let mut values: Vec<u64> =
+            within.filter_map(|(at_ns, taken)| resource.of(taken, || orders_issued(evidence, node, *at_ns))).collect();
+        values.sort_unstable();
+        percentile(&values, 50).filter(|_| values.len() >= SAMPLES_MIN)
+    };
+    Some(Growth { node, resource, medians: [median(0)?, median(1)?, median(2)?] })
+}
+
+/// As the node said last before then.
+fn orders_issued(evidence: &Evidence, node: u16, at_ns: u64) -> Option<u64> {
+    let before = evidence.statuses.iter().rev().filter(|status| status.node == node && status.at_ns <= at_ns);
+    before.flat_map(|status| &status.totals).map(|totals| totals.orders_issued).next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{LedgerTotals, StatusSample};
+
+    /// One node, seen at the times 0 to 89, at each of which it has issued ten more orders; `alter` is told the time.
+    fn run(alter: impl Fn(u64, &mut Footprint)) -> Evidence {
+        let mut evidence = Evidence { phases: vec![(0, Phase::Faults), (90, Phase::Heal)], ..Evidence::default() };
+        evidence.facts.bounds.growth_share = Some(0.1);
+        for at_ns in 0..90 {
+            let totals = Some(LedgerTotals { orders_issued: 10 * at_ns, ..LedgerTotals::default() });
+            evidence.statuses.push(StatusSample { at_ns, node: 1, totals, ..StatusSample::default() });
+            let mut taken = Footprint {
+                pid: 7,
+                resident_bytes: 100 << 20,
+                resident_bytes_max: 100 << 20,
+                descriptors: 50,
+                log_bytes: 30 << 20,
+                ledger_bytes: 5_000 * at_ns,
+            };
+            alter(at_ns, &mut taken);
+            evidence.footprints.entry(1).or_default().push((at_ns, taken));
+        }
+        evidence
+    }
+
+    fn judged(alter: impl Fn(u64, &mut Footprint)) -> Finding {
+        nothing_grows(&run(alter)).unwrap()
+    }
+
+    #[test]
+    fn one_moment_above_the_bound_of_memory_is_too_much() {
+        for (more_bytes, violations) in [(0, 0), (1, 1)] {
+            let mut evidence = run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
+            evidence.facts.bounds.memory_bytes = Some(100 << 20);
+            let found = memory_is_bounded(&evidence).unwrap();
+            assert_eq!((found.id.as_str(), found.checked, found.violations), ("V23", 90, violations));
+        }
+    }
+
+    #[test]
+    fn caches_that_fill_logs_that_are_purged_and_a_ledger_that_keeps_its_orders_are_flat() {
+        let found = judged(|at, taken| {
+            taken.resident_bytes += at.min(30) << 22;
+            taken.log_bytes += (at % 10) << 22;
+        });
+        assert_eq!((found.checked, found.violations, found.inconclusive), (4, 0, vec![]));
+    }
+
+    #[test]
+    fn each_leak_is_found_by_its_name() {
+        for (found, told) in [
+            (judged(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
+            (judged(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 descriptors"),
+            (judged(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
+            (judged(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger an order"),
+        ] {
+            assert!(found.violations == 1 && found.shown[0].text.ends_with(told), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_was_started_again_shows_nothing_of_memory_and_descriptors() {
+        let found = judged(|at, taken| taken.pid += u32::from(at > 60));
+        assert_eq!((found.checked, found.violations, found.inconclusive.len()), (2, 0, 2));
+    }
+
+    #[test]
+    fn a_scenario_without_the_bound_is_not_asked() {
+        assert_eq!(nothing_grows(&Evidence::default()), None);
+    }
+
+    #[test]
+    fn a_node_may_grow_by_the_share_and_no_more() {
+        for (in_the_end, violations) in [(75, 0), (76, 1)] {
+            let mut evidence = run(|at, taken| taken.descriptors = if at < 60 { 50 } else { in_the_end });
+            evidence.facts.bounds.growth_share = Some(0.5);
+            assert_eq!(nothing_grows(&evidence).unwrap().violations, violations);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Of V14: pauses of writes that no fault explains. A node that comes back must not take the service away, and one that hangs before
+//! it ends, on a full disk or at a crash point, must not keep the others from serving.
+
+use std::collections::BTreeSet;
+use std::iter::once;
+use std::ops::Range;
+
+use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
+use crate::checks::Evidence;
+use crate::checks::evidence::Moment;
+use crate::history::{FaultEvent, FaultStage, Purpose};
+use crate::scenario::FaultKind;
+use crate::util::stats::MS;
+
+/// Times in which somebody waited for longer than `bounds.first_success` and no write succeeded, each with the last fault before it.
+///
+/// Each fault starts the bound anew, whether it lands or not. `recovering`: until the first write after a fault, which is judged already.
+pub(crate) fn too_long(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    windows: &[Window],
+    recovering: Vec<Range<u64>>,
+) -> Vec<(u32, Range<u64>)> {
+    let excused = [recovering, without_majority(evidence), without_room(evidence)].concat();
+    let fired = injected(evidence).map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
+    let edges: BTreeSet<u64> = fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
+    // A fault that lay in wait is watched until it is met, also behind the last arrival: payments still come then.
+    let end_ns = windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
+    let stretches = between(edges.range(..end_ns).copied().chain([end_ns]));
+    let is_long =
+        |time: &Range<u64>| time.end.saturating_sub(time.start) > evidence.facts.bounds.first_success_ms.saturating_mul(MS);
+    let of_stretch = |stretch: Range<u64>| {
+        let fault = injected(evidence).filter(|event| event.at_ns <= stretch.start).max_by_key(|event| event.at_ns)?.fault;
+        let mut felt = pauses(writes, stretch).filter(is_long).filter_map(|pause| felt(evidence, &pause));
+        Some((fault, felt.find(is_long)?))
+    };
+    stretches.filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start))).filter_map(of_stretch).collect()
+}
+
+fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
+    evidence.faults.iter().filter(|event| event.stage == FaultStage::Injected)
+}
+
+/// While no disk has room, new orders are refused by right.
+pub(crate) fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
+    let until_healed = |fired: &FaultEvent| {
+        let healed = evidence.faults.iter().filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
+        fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)
+    };
+    injected(evidence).filter(|event| *event.kind == *FaultKind::LowDiskAll.name()).map(until_healed).collect()
+}
+
+/// From each acknowledgement to the next, the ends of `during` being taken for such.
+fn pauses(writes: &[Acknowledged], during: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+    let [from, to] = [during.start, during.end].map(|at_ns| writes.partition_point(|write| write.returned_ns < at_ns));
+    between(once(during.start).chain(writes[from..to].iter().map(|write| write.returned_ns)).chain([during.end]))
+}
+
+fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Range<u64>> {
+    times.clone().zip(times.skip(1)).map(|(from, until)| from..until)
+}
+
+/// Of a pause, the part from when somebody wanted to write; behind the last arrival, for as long as somebody waited for an answer.
+fn felt(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
+    let writes = evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
+    let writes = writes.filter(|call| call.ended_ns > pause.start);
+    let wanted_ns = writes.clone().map(|call| call.intended_ns).min()?.max(pause.start);
+    let go_on =
+        |until_ns: u64, call: &Moment| if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns };
+    Some(wanted_ns..writes.fold(arrivals_end(evidence).max(wanted_ns), go_on).min(pause.end))
+}

@@ -1,0 +1,241 @@
+//! The judge's model, run once over the exported log: what each command must have been answered, the sums at the indexes that
+//! samples name, what each read must have shown at the index that it claims to be good for, and what each replica must hold at its
+//! scan's. Commands with their answers go to the lots.
+
+pub mod differences;
+pub(super) mod lists;
+pub(super) mod reads;
+pub(super) mod records;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+use std::sync::mpsc::{SyncSender, sync_channel};
+
+use super::Finding;
+use super::consistency::watch_stream::Watch;
+use crate::checks::evidence::reads::ReadAt;
+use crate::checks::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
+use crate::history::{LedgerTotals, OrderId, Place, Request};
+use crate::model::serial_code::SerialCodes;
+use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
+use crate::util::hash::Map;
+
+/// Entries go from thread to thread when they have so many commands together.
+const HANDED_COMMANDS: usize = 512;
+/// Hand-overs that wait: work for the other thread while the model answers a list.
+const HANDED_MAX: usize = 128;
+
+#[derive(Debug, Default)]
+pub struct Replay {
+    /// After each entry that a sample or a scan names.
+    totals: Map<u64, LedgerTotals>,
+    /// Of V1: the scans beside the model.
+    pub records: Finding,
+    /// Nodes whose scan is of an index outside the exported log.
+    pub scans_beyond: Vec<u16>,
+    pub reads_checked: u64,
+    /// Reads that the model contradicts: op, index, how.
+    pub read_faults: Vec<(u64, u64, String)>,
+    /// Of these, lists of what is owed back.
+    pub wrong_refund_lists: u64,
+    /// Reads of an index beyond the exported log.
+    pub reads_beyond: u64,
+}
+
+/// An entry of the log, executed. What follows from that is done on a thread of its own.
+pub(super) struct Executed {
+    pub(super) log_index: u64,
+    pub(super) term: u64,
+    pub(super) commands: Vec<(LoggedCommand, Reply)>,
+    expired: Vec<(OrderId, Expiry)>,
+}
+
+/// Entries on their way there.
+struct Handed {
+    to: SyncSender<Vec<Executed>>,
+    entries: Vec<Executed>,
+    commands: usize,
+}
+
+impl Handed {
+    fn push(&mut self, executed: Executed) {
+        self.commands += executed.commands.len().max(1);
+        self.entries.push(executed);
+        if self.commands >= HANDED_COMMANDS {
+            self.flush();
+        }
+    }
+
+    fn flush(&mut self) {
+        self.commands = 0;
+        // Whoever takes no more has panicked, which is told when it is joined.
+        let _ = self.to.send(std::mem::take(&mut self.entries));
+    }
+}
+
+impl Replay {
+    /// With what the watcher was told (V21); adds a part to the lots.
+    ///
+    /// # Errors
+    /// What was sorted cannot be read, or what is sorted cannot be written.
+    pub fn run(
+        evidence: &Evidence,
+        parts: &mut Parts,
+        codes: &SerialCodes,
+        scratch: &Scratch,
+        events: &Path,
+    ) -> io::Result<(Self, Finding)> {
+        let mut commands = Sorter::create(scratch, parts.lots)?;
+        let Parts { links, pieces, scans, reads, .. } = parts;
+        let links: &Links = links;
+        let (to, taken) = sync_channel::<Vec<Executed>>(HANDED_MAX);
+        let handed = Handed { to, entries: Vec::new(), commands: 0 };
+        let (replay, (sorted, watched)) = std::thread::scope(|scope| {
+            let hand_out = scope.spawn(move || {
+                let mut watch = Watch::open(events);
+                for executed in taken.into_iter().flatten() {
+                    watch.entry(&executed);
+                    hand_out(executed, links, &mut commands);
+                }
+                (commands.finish(), watch.finish(&evidence.log))
+            });
+            let entries =
+                evidence.log.read_entries().map(|entries| ahead(scope, HANDED_COMMANDS, entries, commands_in).flatten());
+            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
+            (replay, hand_out.join().expect("it does not panic"))
+        });
+        pieces.push(sorted?);
+        Ok((replay?, watched))
+    }
+
+    fn execute(
+        evidence: &Evidence,
+        entries: impl Iterator<Item = io::Result<(u64, Entry)>>,
+        reads: &mut crate::checks::evidence::Reads,
+        (scans, links): (&mut ScanSorter, &Links),
+        codes: &SerialCodes,
+        mut handed: Handed,
+    ) -> io::Result<Self> {
+        let log = &evidence.log;
+        let mut replay = Self::default();
+        let mut ledger = Ledger::with_room(evidence.placings, evidence.payments);
+        let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
+        let scanned: BTreeSet<u64> = evidence.scans.values().map(|scan| scan.header.applied_index).collect();
+        let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
+        for entry in entries {
+            let (log_index, entry) = entry?;
+            while let Some(read) = reads.next_below(log_index)? {
+                replay.check_read(&ledger, &read, codes);
+            }
+            let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
+            let expired = expired(&ledger, log_index, &executed);
+            handed.push(Executed { log_index, term, commands: executed, expired });
+            if wanted.contains(&log_index) {
+                replay.totals.insert(log_index, ledger.totals);
+            }
+            if scanned.contains(&log_index) {
+                for (node, scan) in evidence.distinct_scans().filter(|(_, scan)| scan.header.applied_index == log_index) {
+                    replay.records.merge(records::compare(&ledger, node, &scan.header, scans, links));
+                }
+            }
+        }
+        handed.flush();
+        drop(handed);
+        let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
+        replay.scans_beyond = beyond.map(|(node, _)| node).collect();
+        while let Some(read) = reads.next_of_all()? {
+            if read.index > log.last_index() {
+                replay.reads_beyond += 1;
+            } else {
+                replay.check_read(&ledger, &read, codes);
+            }
+        }
+        // Millions of records take a second to free, which nobody need wait for.
+        std::thread::spawn(move || drop(ledger));
+        Ok(replay)
+    }
+
+    #[must_use]
+    pub fn totals_at(&self, index: u64) -> Option<&LedgerTotals> {
+        self.totals.get(&index)
+    }
+
+    fn check_read(&mut self, ledger: &Ledger, read: &ReadAt, codes: &SerialCodes) {
+        self.reads_checked += 1;
+        if let Some(fault) = reads::fault(ledger, &read.request, &read.read, codes) {
+            self.read_faults.push((read.op, read.index, fault));
+            self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
+        }
+    }
+}
+
+fn commands_in(entry: &io::Result<(u64, Entry)>) -> usize {
+    entry.as_ref().map_or(0, |(_, entry)| entry.commands.len())
+}
+
+fn execute(ledger: &mut Ledger, log_index: u64, at_ms: i64, commands: Vec<LoggedCommand>) -> Vec<(LoggedCommand, Reply)> {
+    ledger.take_time(at_ms);
+    let places = (0..).map(|offset| Place { log_index, offset });
+    let executed = places.zip(commands).map(|(place, command)| {
+        let reply = ledger.apply(place, at_ms, &command);
+        (command, reply)
+    });
+    executed.collect()
+}
+
+fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)]) -> Vec<(OrderId, Expiry)> {
+    let mut expired = Vec::new();
+    for (offset, (_, reply)) in (0..).zip(commands) {
+        let Answer::Expired { orders } = &reply.answer else { continue };
+        let place = Place { log_index, offset };
+        expired.extend(orders.iter().map(|id| {
+            let order = &ledger.orders[id];
+            (*id, Expiry { place, window_ms: order.expires_at_ms.saturating_sub(order.placed_at_ms) })
+        }));
+    }
+    expired
+}
+
+fn hand_out(executed: Executed, links: &Links, lots: &mut Sorter<Piece>) {
+    links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
+    for (order, expiry) in executed.expired {
+        lots.put(links.of_order(order), &Piece::Expired(order, expiry));
+    }
+    for (offset, (command, reply)) in (0..).zip(executed.commands) {
+        let LoggedCommand::Client(request) = command else { continue };
+        let place = Place { log_index: executed.log_index, offset };
+        let lot = links.of_request(&request).unwrap_or(0);
+        lots.put(lot, &Piece::Command(Command { place, request, reply }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_of_a_join_token_takes_the_ledgers_time_on_and_a_blank_one_does_not() {
+        let mut ledger = Ledger::default();
+        assert!(execute(&mut ledger, 7, 1_000, Vec::new()).is_empty());
+        assert_eq!(ledger.now_ms, 1_000);
+        execute(&mut ledger, 8, 0, Vec::new());
+        assert_eq!(ledger.now_ms, 1_000);
+    }
+
+    #[test]
+    fn what_is_read_ahead_is_as_large_as_it_has_commands() {
+        let commands = vec![LoggedCommand::ExpireOrders { limit: 1 }; 3];
+        assert_eq!(commands_in(&Ok((1, Entry { term: 1, proposed_at_ms: 0, commands }))), 3);
+    }
+
+    #[test]
+    fn entries_are_handed_out_when_they_have_commands_enough_and_a_blank_one_counts_as_one() {
+        let (to, taken) = sync_channel(3 * HANDED_COMMANDS);
+        let mut handed = Handed { to, entries: Vec::new(), commands: 0 };
+        for _ in 0..=2 * HANDED_COMMANDS {
+            handed.push(Executed { log_index: 1, term: 1, commands: Vec::new(), expired: Vec::new() });
+        }
+        assert_eq!(taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(), [HANDED_COMMANDS; 2]);
+    }
+}

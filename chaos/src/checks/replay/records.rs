@@ -1,0 +1,203 @@
+//! The records of a scan, each compared with what the model holds after the same log index.
+
+use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
+use crate::checks::Finding;
+use crate::checks::evidence::{Common, Links, ScanSorter, Scanned};
+use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
+use crate::model::{Ledger, Order, Series, order_text, series_code};
+use crate::proto::admin::{self, ScanHeader};
+use crate::util::hash::Set;
+
+/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there. Of a scan that cannot be read to
+/// its end nothing is said: it is a gap of the evidence.
+pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &Links) -> Finding {
+    let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
+    let mut faults = Faults { finding: &mut finding, node, index: header.applied_index };
+    let Some(common) = scans.sort(node, links, |records| there.take(records, &mut faults)) else { return Finding::default() };
+    all_is_there(ledger, &there, &mut faults);
+    compare_common(ledger, header, common, &mut faults);
+    finding
+}
+
+/// Of one scan.
+struct Faults<'a> {
+    finding: &'a mut Finding,
+    node: u16,
+    index: u64,
+}
+
+impl Faults<'_> {
+    fn add(&mut self, text: impl FnOnce() -> String) {
+        self.finding.violated(&[], Some(self.index), || format!("node {}: {}", self.node, text()));
+    }
+
+    /// Of a record of the scan. `difference`: `None` if the model has no such record.
+    fn scanned(&mut self, difference: Option<Option<&str>>, name: impl FnOnce() -> String) {
+        match difference {
+            None => self.add(|| format!("{} is there and not in the log", name())),
+            Some(Some(field)) => self.add(|| format!("{}: {field} is not what the log makes it", name())),
+            Some(None) => {}
+        }
+    }
+
+    /// Of a record of the model.
+    fn modelled(&mut self, is_there: bool, name: impl FnOnce() -> String) {
+        self.finding.checked += 1;
+        if !is_there {
+            self.add(|| format!("{} is in the log and not there", name()));
+        }
+    }
+}
+
+/// What belongs to no order: series, policies, and the time.
+fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Faults) {
+    let policies = || (1..).zip(&ledger.policies);
+    for seen in &scan.policies {
+        let model = policies().find(|(version, _)| *version == seen.version);
+        let difference = model.map(|(version, model)| policy_difference(version, model, seen));
+        faults.scanned(difference, || format!("policy {}", seen.version));
+    }
+    for (version, _) in policies() {
+        faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || format!("policy {version}"));
+    }
+    faults.finding.checked += ledger.series.len() as u64;
+    for seen in &scan.series {
+        let model = series_code(&seen.series_code).and_then(|code| ledger.series.get(&code));
+        if !model.is_some_and(|model| same_series(model, seen)) {
+            faults.add(|| format!("series {} is not what the log makes it", seen.series_code));
+        }
+    }
+    if scan.series.len() != ledger.series.len() {
+        faults.add(|| format!("{} series are there, {} in the log", scan.series.len(), ledger.series.len()));
+    }
+    let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
+    if time_ms != Some(ledger.now_ms) {
+        faults.add(|| format!("the ledger's time is {time_ms:?}, the log makes it {}", ledger.now_ms));
+    }
+}
+
+/// Which of the model's records a scan has shown.
+struct There<'a> {
+    ledger: &'a Ledger,
+    /// As they stand in the model: these are millions.
+    orders: Vec<bool>,
+    payments: Vec<bool>,
+    refunds: Set<PaymentName>,
+    stampings: Set<(OrderId, Digest)>,
+}
+
+impl<'a> There<'a> {
+    fn nothing_of(ledger: &'a Ledger) -> Self {
+        let (orders, payments) = (vec![false; ledger.orders.len()], vec![false; ledger.payments.len()]);
+        Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default() }
+    }
+
+    fn take(&mut self, records: &[Scanned], faults: &mut Faults) {
+        let Ledger { orders, payments, refunds, .. } = self.ledger;
+        // All are looked up first: a processor waits for the memory of many at once only in a short loop.
+        let row = |record: &Scanned| match record {
+            Scanned::Order(OrderSeen { order, .. }) | Scanned::Stamping(order, ..) => orders.get_index_of(order),
+            Scanned::Payment(seen) => payments.get_index_of(&seen.payment),
+            Scanned::Refund(_) => None,
+        };
+        let rows: Vec<Option<usize>> = records.iter().map(row).collect();
+        for (record, row) in records.iter().zip(rows) {
+            match record {
+                Scanned::Order(seen) => {
+                    let model = row.inspect(|row| self.orders[*row] = true).map(|row| &orders[row]);
+                    faults.scanned(model.map(|model| order_difference(seen.order, model, seen)), || order_name(seen.order));
+                }
+                Scanned::Payment(seen) => {
+                    let (name, model) =
+                        (&seen.payment, row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]));
+                    faults.scanned(model.map(|model| payment_difference(name, model, seen)), || payment_name(name));
+                }
+                Scanned::Refund(seen) => {
+                    let name = &seen.payment;
+                    faults.scanned(refunds.get(name).map(|model| refund_difference(name, model, seen)), || refund_name(name));
+                    self.refunds.insert(name.clone());
+                }
+                Scanned::Stamping(order, document, seen) => {
+                    let model = row.and_then(|row| stampings(&orders[row]).find(|(on, _)| on == document));
+                    let difference = model.map(|(_, model)| (model != *seen).then_some("the stamp, its place or its time"));
+                    faults.scanned(difference, || stamping_name(*order));
+                    self.stampings.insert((*order, *document));
+                }
+            }
+        }
+    }
+}
+
+fn all_is_there(ledger: &Ledger, there: &There, faults: &mut Faults) {
+    for (row, (id, order)) in ledger.orders.iter().enumerate() {
+        faults.modelled(there.orders[row], || order_name(*id));
+        for (document, _) in stampings(order) {
+            faults.modelled(there.stampings.contains(&(*id, document)), || stamping_name(*id));
+        }
+    }
+    for (row, name) in ledger.payments.keys().enumerate() {
+        faults.modelled(there.payments[row], || payment_name(name));
+    }
+    for name in ledger.refunds.keys() {
+        faults.modelled(there.refunds.contains(name), || refund_name(name));
+    }
+}
+
+fn order_name(id: OrderId) -> String {
+    format!("order {}", order_text(id))
+}
+
+fn payment_name(name: &PaymentName) -> String {
+    format!("payment {}", name.payment_id)
+}
+
+fn refund_name(name: &PaymentName) -> String {
+    format!("the refund of {}", payment_name(name))
+}
+
+fn stamping_name(id: OrderId) -> String {
+    format!("a stamp of {} on a document", order_name(id))
+}
+
+/// As a scan would show them, by their documents.
+fn stampings(order: &Order) -> impl Iterator<Item = (Digest, StampingSeen)> {
+    let numbered = order.issued.iter().flat_map(|issued| issued.documents.iter().zip(issued.first_number..));
+    numbered.map(|((document, stamped), number)| {
+        (*document, StampingSeen { series: order.series, number, place: stamped.place, stamped_at_ms: stamped.at_ms })
+    })
+}
+
+fn same_series(model: &Series, seen: &admin::Series) -> bool {
+    let opened = seen.opened.map(crate::history::wire::place);
+    let terms = (model.first_number, model.capacity, model.face_value_idr, model.payment_window_ms);
+    terms == (seen.first_number, seen.capacity, seen.face_value_idr, seen.payment_window_ms)
+        && (model.issued, model.voided, model.reserved, Some(model.opened)) == (seen.issued, seen.voided, seen.reserved, opened)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::fixtures::{ORDER, OTHER_ORDER, at, ledger};
+    use crate::history::Request;
+    use crate::model::LoggedCommand;
+
+    #[test]
+    fn each_record_that_a_scan_lacks_is_told_by_its_name() {
+        let mut ledger = ledger();
+        ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
+        let mut finding = Finding::default();
+        all_is_there(&ledger, &There::nothing_of(&ledger), &mut Faults { finding: &mut finding, node: 2, index: 10 });
+        let names = [
+            &format!("order {}", order_text(ORDER)),
+            &format!("a stamp of order {} on a document", order_text(ORDER)),
+            &format!("order {}", order_text(OTHER_ORDER)),
+            "payment one",
+            "payment two",
+            "payment three",
+            "the refund of payment three",
+            "the refund of payment two",
+        ];
+        let told: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
+        assert_eq!(told, names.map(|name| format!("node 2: {name} is in the log and not there")));
+    }
+}

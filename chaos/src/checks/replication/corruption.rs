@@ -1,0 +1,373 @@
+//! V19: a damaged replica says so and ends; and no replica refuses what nobody damaged. (Of replicas whose disks were lost,
+//! [`super::lost_disks`].)
+//!
+//! A node that finds its data damaged ends with an exit code of its own. Until it has read what is damaged it takes part as before, so it
+//! must have what it had: who votes by a shorter log, or has forgotten its vote, votes with damaged data. What it answered is held to
+//! everything else that is judged here: V2, V11 and V13 would name it. A node that is started with what is another's ends, too, with
+//! the code for that; and so does one whose disk fails.
+
+use std::ops::RangeInclusive;
+
+use super::raft;
+use crate::checks::{Evidence, Finding};
+use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
+use crate::scenario::{FaultKind, Hurt};
+use crate::util::stats::MS;
+
+/// The protocol's own exit codes (`cluster-config/README.md`): what is on the disk is damaged, or does not fit together.
+const CORRUPT: i32 = 21;
+const UNUSABLE: i32 = 22;
+/// Reading, writing or syncing the disk failed.
+const STORAGE_IO: i32 = 20;
+/// What was under way when a write failed is over after so long.
+const UNDER_WAY_NS: u64 = 3_000 * MS;
+/// Somebody killed it.
+pub(crate) const SIGKILL: i32 = 9;
+/// What a node knew to be committed so long before it was killed is in its log: a follower hears that from the leader, and may be told
+/// before it has written the entry itself.
+const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
+
+pub(crate) fn finding() -> Finding {
+    Finding::new("V19", "a damaged replica says so and ends; a lost one comes back as a new member")
+}
+
+#[must_use]
+pub fn damage_is_told(evidence: &Evidence) -> Finding {
+    let mut finding = finding();
+    let (damaged, mistaken) = (times_of(evidence, Hurt::Damages), times_of(evidence, Hurt::StartsWrongly));
+    for event in
+        evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
+    {
+        let ProcessStep::Exited { code, signal } = event.step else { continue };
+        finding.checked += 1;
+        let node = event.node;
+        let is_then = |(_, hit, times): &&Damaged| *hit == node && times.contains(&event.at_ns);
+        if let Some((number, ..)) = mistaken.iter().find(is_then) {
+            if code != Some(UNUSABLE) {
+                finding.violated(&[], None, || {
+                    format!("fault {number}: node {node} was started on a wrong disk or id and did not end with {UNUSABLE}")
+                });
+            }
+            continue;
+        }
+        match (damaged.iter().find(is_then), code, signal) {
+            (Some(_), Some(CORRUPT), _) => {}
+            (Some((number, ..)), _, Some(SIGKILL)) => {
+                finding.unsure(format!(
+                    "fault {number}: node {node} was killed by somebody before it could say that it is damaged"
+                ));
+            }
+            (Some((number, ..)), ..) => {
+                let how = code.map_or_else(|| format!("signal {}", signal.unwrap_or(0)), |code| format!("exit code {code}"));
+                finding.violated(&[], None, || {
+                    format!("fault {number}: node {node} was damaged and ended with {how}, not {CORRUPT}")
+                });
+            }
+            (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
+                finding.violated(&[], None, || {
+                    format!("node {node} refused its data with exit code {code}, and nobody had damaged it")
+                });
+            }
+            (None, ..) => {}
+        }
+    }
+    damaged.iter().for_each(|damage| has_what_it_had(evidence, damage, &mut finding));
+    for failed in times_of(evidence, Hurt::FailsDisks) {
+        ends_for_its_disk(evidence, &failed, &mut finding);
+        applies_no_more(evidence, &failed, &mut finding);
+    }
+    for full in times_of(evidence, Hurt::FillsDisks) {
+        ends_for_its_disk(evidence, &full, &mut finding);
+    }
+    finding
+}
+
+/// Of a run that was stopped: what nodes said by their own exit codes.
+#[must_use]
+pub fn proved_by_exits(evidence: &Evidence) -> Finding {
+    let (faults, processes) = (evidence.faults.clone(), evidence.processes.clone());
+    damage_is_told(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
+}
+
+/// A tool that is stopped during a fault ends its node, and takes away the backup that it was wrongly started on: neither is the
+/// node's doing.
+fn may_be_teardown(event: &ProcessEvent, damaged: &[Damaged], mistaken: &[Damaged]) -> bool {
+    let is_cut_short =
+        |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
+    let was_told_to = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
+    (was_told_to && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
+}
+
+/// The end of the process that the fault hit; or the start of the next, if it ended before the fault was written down.
+fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &Damaged) -> Option<&'a ProcessEvent> {
+    evidence
+        .processes
+        .iter()
+        .find(|event| event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
+}
+
+fn ends_for_its_disk(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+    let (number, node, _) = hit;
+    let Some(ProcessStep::Exited { code: Some(code), .. }) = end_of_process(evidence, hit).map(|event| event.step) else {
+        return;
+    };
+    // A signal or a clean stop may be somebody else's doing; a refusal of its data is told already.
+    if !matches!(code, 0 | STORAGE_IO | CORRUPT | UNUSABLE) {
+        finding.violated(&[], None, || {
+            format!("fault {number}: node {node} could not write to its disk and ended with exit code {code}, not {STORAGE_IO}")
+        });
+    }
+}
+
+/// It applied what came into its log after the disk had failed, and did so again well after that. Once proves nothing: a node that
+/// was idle or held up learns of the failure by that very write.
+fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+    let (number, node, times) = hit;
+    let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
+    let goes_on_after = |at_ns: u64| {
+        let then = at_ns.saturating_add(UNDER_WAY_NS)..end_ns;
+        let mut samples = evidence.statuses.iter().filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
+        let first = samples.next()?;
+        let had = first.last_log_index.max(first.applied_index);
+        samples.find(|sample| sample.applied_index > had).map(|sample| (sample.at_ns, sample.applied_index))
+    };
+    if let Some((_, index)) = goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns)) {
+        finding.checked += 1;
+        finding.violated(&[], Some(index), || {
+            format!("fault {number}: node {node} went on applying new entries, up to {index}, long after its disk had failed")
+        });
+    }
+}
+
+fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding: &mut Finding) {
+    let its_own = || evidence.statuses.iter().filter(|sample| sample.node == *node);
+    let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
+    let committed =
+        its_own().filter(|sample| sample.at_ns <= written_ns).map(|sample| sample.committed_index).max().unwrap_or(0);
+    let mut before = its_own().rfind(|sample| sample.at_ns < *times.start());
+    for sample in its_own().filter(|sample| times.contains(&sample.at_ns) && sample.role.takes_part()) {
+        finding.checked += 1;
+        let StatusSample { term, voted_for, last_log_index, .. } = *sample;
+        let is_another_vote = before.is_some_and(|before| term < before.term || raft::is_second_vote(before, sample));
+        if is_another_vote || last_log_index < committed {
+            let had = before.map(|before| (before.term, before.voted_for));
+            finding.violated(&[], Some(last_log_index), || {
+                format!(
+                    "fault {number}: node {node} was damaged, and takes part with a vote for {voted_for} in term {term} and a log up to \
+                     {last_log_index}; before, term and vote were {had:?}, and {committed} was committed"
+                )
+            });
+            // Once is enough.
+            return;
+        }
+        before = Some(sample);
+    }
+}
+
+/// Number of the fault, node, and from when to when its files were damaged, or not its own.
+type Damaged = (u32, u16, RangeInclusive<u64>);
+
+fn times_of(evidence: &Evidence, hurt: Hurt) -> Vec<Damaged> {
+    let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == hurt);
+    let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
+    let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
+    begun
+        .map(|begun| {
+            let is_its_end = |event: &&crate::history::FaultEvent| {
+                event.stage == FaultStage::Healed && (event.fault, event.node) == (begun.fault, begun.node)
+            };
+            let end_ns = of_damage().find(is_its_end).map_or(u64::MAX, |end| end.at_ns);
+            (begun.fault, begun.node, begun.at_ns..=end_ns)
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{FaultEvent, NodeRole};
+
+    fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
+        FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Follower, term: 1 }
+    }
+
+    /// Broken and unsure: node 2 is damaged from 10 to 20, and another node ends.
+    fn judge(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> (u64, usize) {
+        const FLIP: &str = "flip-log-follower";
+        let faults = vec![
+            event(4, FaultStage::Injected, "kill-follower", 1, 1),
+            event(5, FaultStage::Healed, FLIP, 2, 12),
+            event(3, FaultStage::Healed, FLIP, 3, 13),
+            event(3, FaultStage::Injected, FLIP, 2, 10),
+            event(3, FaultStage::Effective, FLIP, 2, 11),
+            event(3, FaultStage::Healed, FLIP, 2, 20),
+        ];
+        let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }];
+        let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
+        assert_eq!(finding.checked, 1);
+        (finding.violations, finding.inconclusive.len())
+    }
+
+    #[test]
+    fn who_is_started_with_what_is_anothers_refuses_it() {
+        for (code, signal, violations) in [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)] {
+            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
+            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, violations);
+        }
+    }
+
+    #[test]
+    fn who_is_damaged_and_takes_part_has_its_vote_and_its_log() {
+        let says = |at_ms: u64, term, voted_for, last_log_index| StatusSample {
+            at_ns: at_ms * MS,
+            node: 2,
+            role: NodeRole::Follower,
+            term,
+            voted_for,
+            leader: 1,
+            last_log_index,
+            committed_index: last_log_index,
+            ..StatusSample::default()
+        };
+        let broken = |sample: StatusSample| {
+            let fault = |stage, at_ms: u64| event(3, stage, "flip-log-follower", 2, at_ms * MS);
+            let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
+            // What was committed last may not have been written yet when it was killed.
+            let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
+            let finding = damage_is_told(&Evidence { faults, statuses, ..Evidence::default() });
+            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            finding.violations
+        };
+        assert_eq!([says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken), [0; 3]);
+        assert_eq!(broken(says(5_500, 7, 3, 99)), 1, "it forgot an entry");
+        assert_eq!(broken(says(5_500, 7, 2, 120)), 1, "it voted again");
+        assert_eq!(broken(says(5_500, 6, 3, 120)), 1, "it is in a term that was over");
+        assert_eq!(broken(says(5_000, 6, 3, 120)), 1, "from the moment of the damage");
+        assert_eq!(broken(StatusSample { role: NodeRole::Shutdown, ..says(5_500, 6, 2, 0) }), 0, "it takes no part");
+        assert_eq!(broken(says(6_500, 7, 3, 99)), 0, "it was mended");
+    }
+
+    #[test]
+    fn a_damaged_node_ends_as_such_and_no_other_does() {
+        for (node, at_ns, code, signal, expected) in [
+            (2, 15, Some(CORRUPT), None, (0, 0)),
+            (2, 10, Some(CORRUPT), None, (0, 0)),
+            (2, 20, Some(CORRUPT), None, (0, 0)),
+            (2, 15, Some(101), None, (1, 0)),
+            (2, 15, Some(UNUSABLE), None, (1, 0)),
+            (2, 15, None, Some(6), (1, 0)),
+            (2, 15, None, Some(SIGKILL), (0, 1)),
+            (2, 9, Some(CORRUPT), None, (1, 0)),
+            (2, 21, Some(CORRUPT), None, (1, 0)),
+            (1, 15, Some(CORRUPT), None, (1, 0)),
+            (1, 15, Some(UNUSABLE), None, (1, 0)),
+            (1, 15, Some(0), None, (0, 0)),
+            (1, 15, None, Some(SIGKILL), (0, 0)),
+        ] {
+            assert_eq!(judge(node, at_ns, code, signal), expected, "{node} {at_ns} {code:?} {signal:?}");
+        }
+    }
+
+    #[test]
+    fn the_teardown_of_a_stopped_run_proves_nothing() {
+        for (kind, code, signal, violations) in [
+            ("wrong-id-follower", None, Some(SIGKILL), 0),
+            ("old-disk-follower", Some(STORAGE_IO), None, 0),
+            ("kill-follower", Some(CORRUPT), None, 1),
+        ] {
+            let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
+            assert_eq!(
+                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                violations,
+                "{kind}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_cut_history_excuses_an_end_only_during_a_fault_that_it_cuts_short() {
+        for kind in ["flip-log-follower", "wrong-id-follower"] {
+            for (history_is_cut, is_healed, violations) in [(true, false, 0), (true, true, 1), (false, false, 1)] {
+                let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+                faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
+                let processes =
+                    vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code: Some(0), signal: None } }];
+                let finding = damage_is_told(&Evidence { faults, processes, history_is_cut, ..Evidence::default() });
+                assert_eq!(finding.violations, violations, "{kind} {history_is_cut} {is_healed}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_damaged_node_of_a_stopped_run_is_held_to_the_code_for_that() {
+        for (code, violations) in [(CORRUPT, 0), (101, 1)] {
+            let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
+            let step = ProcessStep::Exited { code: Some(code), signal: None };
+            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step }];
+            assert_eq!(
+                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                violations,
+                "{code}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_wrong_start_that_was_cut_short_excuses_no_other_node_and_no_earlier_end() {
+        for (node, at_ns) in [(3, 15), (2, 5)] {
+            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(CORRUPT), signal: None } }];
+            assert_eq!(proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations, 1, "{node} {at_ns}");
+        }
+    }
+
+    #[test]
+    fn who_ends_on_a_failed_or_full_disk_ends_with_the_code_for_that() {
+        for kind in ["fail-disk-follower", "fill-disk-follower"] {
+            for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
+                let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+                let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal: None } }];
+                let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
+                assert_eq!(finding.violations, violations, "{kind} {code:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_failed_disk_is_not_blamed_for_the_end_of_another_node_or_an_earlier_one() {
+        for (node, at_ns) in [(3, 15), (2, 5)] {
+            let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
+            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(101), signal: None } }];
+            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, 0, "{node} {at_ns}");
+        }
+    }
+
+    #[test]
+    fn nobody_goes_on_applying_long_after_its_disk_failed() {
+        const SECOND: u64 = 1_000 * MS;
+        let broken = |kind: &str, applies_until_s: u64, restart_s: u64| {
+            let says = |at_s: u64| {
+                let index = at_s.min(applies_until_s);
+                StatusSample {
+                    at_ns: at_s * SECOND,
+                    node: 2,
+                    last_log_index: index,
+                    applied_index: index,
+                    ..StatusSample::default()
+                }
+            };
+            let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
+            let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
+            let statuses = (0..10).map(says).collect();
+            let finding = damage_is_told(&Evidence { faults, processes, statuses, ..Evidence::default() });
+            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            finding.violations
+        };
+        assert_eq!(broken("fail-disk-follower", 10, 11), 1);
+        assert_eq!(broken("fail-disk-follower", 5, 11), 0, "it may have been under way");
+        assert_eq!(broken("fail-disk-follower", 10, 2), 0, "another process, on a disk that works");
+        assert_eq!(broken("fill-disk-follower", 10, 11), 0, "it lives on what it took before");
+    }
+}
