@@ -15,7 +15,7 @@ use std::time::Instant;
 use fixtures::{Shape, write_clean};
 use stampede_chaos::checks::verdict::{JudgingMs, Ruling};
 use stampede_chaos::history::RunFolder;
-use stampede_chaos::recheck::recheck;
+use stampede_chaos::run::recheck::recheck;
 
 /// As the tool itself.
 #[global_allocator]

@@ -5,6 +5,7 @@
 
 pub(crate) mod root {
     pub use crate::checks::verdict;
+    pub use crate::cluster::collect;
     pub use crate::host::bit_flip as damage;
     pub use crate::host::disk;
     pub use crate::host::network;
@@ -12,6 +13,16 @@ pub(crate) mod root {
     pub use crate::host::resources;
     pub use crate::host::undo;
     pub use crate::model::serial_code;
+    pub use crate::run::drill;
+    pub use crate::run::interrupt;
+    pub use crate::run::outcome as judge;
+    pub use crate::run::progress;
+    pub use crate::run::recheck;
+    pub use crate::run::tui as view;
+    pub use crate::traffic::auditor;
+    pub use crate::traffic::clerk;
+    pub use crate::traffic::operator;
+    pub use crate::traffic::provider;
     pub use crate::util::hash;
     pub use crate::util::stats as figures;
     pub use crate::util::task_group as crowd;
@@ -56,4 +67,14 @@ pub(crate) mod checks {
 
 pub(crate) mod cluster {
     pub use crate::host::watchdog;
+}
+
+pub(crate) mod history {
+    pub use crate::history::active_faults as faults_on;
+    pub use crate::history::observed as seen;
+}
+
+pub(crate) mod traffic {
+    pub use crate::traffic::capacity_probe as pace;
+    pub use crate::traffic::retry as persist;
 }

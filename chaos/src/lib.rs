@@ -13,30 +13,19 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod aliases;
-pub mod auditor;
 pub mod checks;
-pub mod clerk;
 pub mod client;
 pub mod cluster;
-pub mod collect;
 pub mod doctor;
-pub mod drill;
 pub mod faults;
 pub mod heal;
 pub mod history;
 pub mod host;
-pub mod interrupt;
-pub mod judge;
 pub mod limits;
-mod metrics;
 pub mod model;
-pub mod operator;
 pub mod plan_text;
 pub mod planted;
-pub mod progress;
 pub mod proto;
-pub mod provider;
-pub mod recheck;
 pub mod report;
 pub mod run;
 pub mod runs;
@@ -45,7 +34,6 @@ pub mod shrink;
 pub mod suite;
 pub mod traffic;
 pub mod util;
-pub mod view;
 
 #[doc(hidden)]
 pub use aliases::root::*;

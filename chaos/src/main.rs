@@ -14,18 +14,19 @@ use clap::Parser;
 use cli::{Cli, Command, RunArguments, ShrinkArguments};
 use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
-use stampede_chaos::drill::drill_failing_on;
 use stampede_chaos::history::{RunFacts, RunFolder};
 use stampede_chaos::host::undo::Confirmed;
 use stampede_chaos::host::watchdog;
-use stampede_chaos::interrupt::Interrupt;
 use stampede_chaos::planted;
-use stampede_chaos::progress::Live;
+use stampede_chaos::run::drill::drill_failing_on;
+use stampede_chaos::run::interrupt::Interrupt;
+use stampede_chaos::run::progress::Live;
 use stampede_chaos::run::{self, Options};
+use stampede_chaos::run::{outcome, tui};
 use stampede_chaos::runs::{self, Format, PastRun};
 use stampede_chaos::scenario::Scenario;
 use stampede_chaos::shrink::{self, Failed};
-use stampede_chaos::{doctor, heal, judge, plan_text, say, say_aside, suite, view};
+use stampede_chaos::{doctor, heal, plan_text, say, say_aside, suite};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -60,7 +61,7 @@ fn main() -> ExitCode {
 fn execute(command: Command) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => run_scenario(arguments),
-        Command::Recheck { run, gate } => judge::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
+        Command::Recheck { run, gate } => outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
             of_runs([folder], |[run]| runs::show::render(run, output.output))
@@ -146,7 +147,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     };
     let fail_on = arguments.gate.fail_on;
     let command = format!("{call} run {} --seed {seed}{named}{}", arguments.scenario, fail_on.flag());
-    let live = if !arguments.plain && view::is_there() { Live::Screen } else { Live::Lines };
+    let live = if !arguments.plain && tui::is_there() { Live::Screen } else { Live::Lines };
     let options = Options { scenario, text, seed, out: arguments.out, nodes, live, metrics: arguments.metrics, command };
     let (folder, judgement) = drill_failing_on(fail_on, &options, &Interrupt::listen()?)?;
     if judgement.exit == Exit::Held && !arguments.keep_data {

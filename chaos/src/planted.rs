@@ -12,11 +12,11 @@ use anyhow::ensure;
 
 use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::drill::drill;
-use crate::interrupt::Interrupt;
-use crate::judge::Judgement;
-use crate::progress::Live;
 use crate::run;
+use crate::run::drill::drill;
+use crate::run::interrupt::Interrupt;
+use crate::run::outcome::Judgement;
+use crate::run::progress::Live;
 use crate::say;
 use crate::scenario::Scenario;
 use table::Row;

@@ -13,12 +13,12 @@ use anyhow::ensure;
 use crate::checks::verdict::{Exit, FailOn, Objectives};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::doctor;
-use crate::drill::drill_failing_on;
-use crate::interrupt::Interrupt;
-use crate::judge::Judgement;
 use crate::limits;
-use crate::progress::Live;
 use crate::run;
+use crate::run::drill::drill_failing_on;
+use crate::run::interrupt::Interrupt;
+use crate::run::outcome::Judgement;
+use crate::run::progress::Live;
 use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
 

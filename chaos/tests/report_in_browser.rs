@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use fixtures::{Run, clean};
 use serde_json::Value;
 use stampede_chaos::history::{Outcome, Record};
-use stampede_chaos::recheck::recheck;
+use stampede_chaos::run::recheck::recheck;
 
 const PROGRAMS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /// Name, width and height of the window, and whether the reader prefers dark.

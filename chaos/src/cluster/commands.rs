@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::ask_status;
 use super::file::Taken;
-use super::life::{Exit, Life};
+use super::process_state::{Exit, Life};
 use crate::host::undo::{Journal, Recall, Undo};
 use crate::limits;
 

@@ -13,7 +13,7 @@ use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
 use super::Binaries;
-use super::life::{Exit, Life};
+use super::process_state::{Exit, Life};
 use crate::host::disk::Disk;
 use crate::host::network::Namespace;
 use crate::host::resources::Group;

@@ -5,16 +5,17 @@
 //! owner is dropped, and when the tool itself was killed, [`watchdog`] kills them, and each stops because its standard input,
 //! which the tool holds, closes. What a process wrote to its standard error is in the run's folder.
 
+pub mod collect;
 mod commands;
 mod config;
 mod file;
-mod life;
 mod links;
 mod local;
 mod lost_disk;
 mod member_commands;
 mod node;
 mod ports;
+mod process_state;
 mod program;
 mod remote;
 
@@ -38,12 +39,12 @@ use crate::scenario::{BackEnd, Scenario};
 
 use crate::host::watchdog::Watchdog;
 pub use file::ClusterFile;
-pub use life::{Exit, UnexpectedExit};
 pub use links::Links;
 use local::{Files, Local, Own};
 pub use member_commands::MemberCommands;
 use node::Control;
 pub use node::{Clock, Node, NotThere};
+pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 
 #[doc(hidden)]

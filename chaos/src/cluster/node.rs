@@ -14,8 +14,8 @@ use nix::sys::signal::Signal;
 use tonic::{Code, Status};
 
 use super::commands::Commands;
-use super::life::{Exit, Life, UnexpectedExit};
 use super::local::{self, Local};
+use super::process_state::{Exit, Life, UnexpectedExit};
 use super::{AdminClient, DrillClient, admin_client, ask_status, drill_client};
 use crate::client::{NodeAddress, channel};
 use crate::history::{Footprint, Recorder};

@@ -3,7 +3,7 @@
 use anyhow::Context;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Strike, Target, cuts, target, until};
+use super::{Strike, Target, partitions, target, until};
 use crate::cluster::Node;
 use crate::history::FaultStage;
 use crate::host::network::Direction;
@@ -16,7 +16,8 @@ impl Strike<'_> {
     pub(super) async fn cut_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let links = self.cluster.links().context("the cluster file has no commands for links")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> = cuts::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        let directions: Vec<Direction> =
+            partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
         let term = targets.iter().map(|target| target.term).max().unwrap_or_default();
         links.cut(&directions).await?;
         let (begun, lasts) = (Instant::now(), self.fault.lasts());

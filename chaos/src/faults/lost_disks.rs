@@ -9,8 +9,8 @@ use anyhow::Context;
 use tokio::time::{Instant, sleep};
 
 use super::{LOOK_PAUSE, Strike, Target};
+use crate::cluster::collect;
 use crate::cluster::{Exit, Node, NotThere};
-use crate::collect;
 use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;

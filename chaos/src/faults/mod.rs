@@ -10,15 +10,15 @@
 mod clocks;
 mod commands;
 mod condition;
+mod corruption;
 mod crashes;
-mod cuts;
-mod damage;
 mod disks;
-mod limited;
 mod lost_disks;
 mod margin;
 mod operators;
+mod partitions;
 pub mod plan;
+mod resource_limits;
 mod schedule;
 mod target;
 
@@ -28,13 +28,13 @@ use anyhow::{Context, ensure};
 use futures_util::future::{join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use crate::cluster::collect::LogFile;
 use crate::cluster::{Cluster, Node, NotThere};
-use crate::collect::LogFile;
 use crate::history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
 use crate::host::network::{Direction, Hit, Passage};
 use crate::limits;
-use crate::provider::Provider;
 use crate::scenario::{FaultKind, Guards, Hurt, Span};
+use crate::traffic::provider::Provider;
 use plan::{Plan, PlannedFault};
 use schedule::Schedule;
 use target::Target;
@@ -219,7 +219,8 @@ impl Strike<'_> {
     async fn change_network(&self, targets: &[Target], passage: Passage, hit: Hit) -> anyhow::Result<bool> {
         let network = self.cluster.network().context("the scenario's faults need a network of the tool's own")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> = cuts::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        let directions: Vec<Direction> =
+            partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
         let begun = Instant::now();
         network.set(directions.iter().copied(), passage)?;
         for target in targets {

@@ -1,7 +1,7 @@
 //! Records of what was done to the nodes, of what became of their processes, and of what they said of themselves.
 
+use super::observed::LedgerTotals;
 use super::record::Text;
-use super::seen::LedgerTotals;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultStage {

@@ -3,13 +3,13 @@
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
+use super::observed::{
+    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
+    SerialsSeen, SettlementSeen, StampingSeen,
+};
 use super::record::{
     Consistency, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
     ReadAnswer, Receipt, Record, Request, Return, WriteAnswer, Written,
-};
-use super::seen::{
-    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
-    SerialsSeen, SettlementSeen, StampingSeen,
 };
 
 pub(super) fn encode(record: &Record, out: &mut Vec<u8>) {

@@ -1,8 +1,8 @@
 //! The lists that an auditor reads, page by page. `page_token` says nothing to anybody but the server; `after` and `as_of` are what
 //! it stands for: the last record of the pages before, and the log index that they were all good for.
 
+use super::observed::OrderState;
 use super::record::{OrderId, PaymentName, Text};
-use super::seen::OrderState;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OrderList {

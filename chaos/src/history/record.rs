@@ -7,8 +7,8 @@ use ecow::EcoString;
 
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
+use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 use super::payment_id::PaymentId;
-use super::seen::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
 
 /// Short text, kept whole: names, reasons, codes.
 pub type Text = EcoString;

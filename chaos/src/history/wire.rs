@@ -2,11 +2,11 @@
 //! the caller records the op as unknown and says so.
 
 use super::cluster::NodeRole;
-use super::record::{Digest, OrderId, PaymentName, Place, Receipt};
-use super::seen::{
+use super::observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,
 };
+use super::record::{Digest, OrderId, PaymentName, Place, Receipt};
 use crate::model::{order_id, series_code};
 use crate::proto::{admin, v1};
 

@@ -17,8 +17,8 @@ use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use super::active_faults::FaultsOn;
 use super::codec;
-use super::faults_on::FaultsOn;
 use super::record::{OpId, Record};
 
 /// First bytes of a history file: name and format version.

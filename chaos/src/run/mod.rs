@@ -1,15 +1,22 @@
 //! One run: plan → start → warm-up → faults under load → heal → ask → drain → scan.
 //!
-//! It ends with the run's folder complete; what it means is for [`crate::recheck`] to say. The folder is made before anything
+//! It ends with the run's folder complete; what it means is for [`recheck`] to say. The folder is made before anything
 //! is started, and the plan is in it, so that a run that was cut short can be told apart and repeated.
 //!
 //! `conduct` has the order of the phases, `settle` what comes after the heal.
 
-mod conduct;
+pub mod drill;
+mod fsync_probe;
 mod guard;
-mod machine;
+pub mod interrupt;
+pub(super) mod metrics;
+pub mod outcome;
+mod phases;
+pub mod progress;
+pub mod recheck;
 mod settle;
 mod sizing;
+pub mod tui;
 
 pub(crate) use guard::at_risk_idr;
 
@@ -24,13 +31,12 @@ use crate::cluster::{Cluster, Nodes};
 use crate::history::folder::DRILLS;
 use crate::history::{HistoryWriter, RunClock, RunFolder};
 use crate::host::undo;
-use crate::interrupt::Interrupt;
 use crate::limits;
-use crate::metrics;
-use crate::progress::{Live, Progress};
 use crate::scenario::Scenario;
 use crate::traffic::Gauges;
-use crate::view::{self, Watched};
+use interrupt::Interrupt;
+use progress::{Live, Progress};
+use tui::Watched;
 
 /// For tasks that listen for late answers when a run ends.
 const TASKS_END: Duration = Duration::from_secs(1);
@@ -130,15 +136,15 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         };
         let told = metrics::Told { scenario: scenario.name.clone(), seed: options.seed, faults: recorder.faults().clone() };
         let conducted =
-            conduct::conduct(options, &folder, (&cluster, &gauges), recorder, epoch_ms.unwrap_or_default(), &progress);
+            phases::conduct(options, &folder, (&cluster, &gauges), recorder, epoch_ms.unwrap_or_default(), &progress);
         let ended = tokio::select! {
             biased;
             () = interrupt.wait() => Ok(Ended::Interrupted),
             reason = guard::trip(&scenario.guards, folder.root(), &cluster) => Ok(Ended::Guard(reason)),
             ended = conducted => ended,
-            never = view::show(&watched) => match never {},
+            never = tui::show(&watched) => match never {},
             // Nodes that run already have disks elsewhere.
-            error = machine::watch(folder.root(), &watched.recorder), if matches!(options.nodes, Nodes::Started(_)) => {
+            error = fsync_probe::watch(folder.root(), &watched.recorder), if matches!(options.nodes, Nodes::Started(_)) => {
                 Err(error).context("trying the machine's own disk")
             }
             never = metrics::serve(listener, told) => match never {},

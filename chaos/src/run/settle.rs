@@ -14,8 +14,8 @@ use crate::history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
 use crate::scenario::{Clients, Scenario, Share};
 use crate::traffic::Market;
-use crate::traffic::persist::Wish;
 use crate::traffic::plan;
+use crate::traffic::retry::Wish;
 
 /// Sessions of questions start here; those of buyers are below, those of deliveries above.
 const FIRST_SESSION: u32 = 1 << 30;

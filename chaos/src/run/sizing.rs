@@ -7,9 +7,9 @@ use serde_json::json;
 use super::Options;
 use crate::history::{RunFacts, Sizing};
 use crate::limits;
-use crate::progress::Progress;
+use crate::run::progress::Progress;
 use crate::scenario::Scenario;
-use crate::traffic::{Market, pace};
+use crate::traffic::{Market, capacity_probe};
 
 /// Returns the scenario at the rate of this run, and records that rate in `facts`. A scenario that
 /// fixes its rate is returned unchanged, without a probe.
@@ -25,7 +25,7 @@ pub(super) async fn size_load(
     }
     progress.enter("pace");
     progress.say(&format!("measuring the cluster's capacity for {} s", limits::PACE_LASTS.as_secs()));
-    let capacity_per_s = pace::served(market, scenario, options.seed, facts.started_at_ms).await?;
+    let capacity_per_s = capacity_probe::served(market, scenario, options.seed, facts.started_at_ms).await?;
     let sized = scenario.where_served(capacity_per_s);
     let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
     let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };

@@ -1,5 +1,5 @@
 //! Earlier runs, read from their folders alone: `show`, `list` and `diff`. Nothing is judged here: that is for
-//! [`crate::recheck`], and a run that was not judged is said to be none.
+//! [`crate::run::recheck`], and a run that was not judged is said to be none.
 
 pub mod diff;
 pub mod list;

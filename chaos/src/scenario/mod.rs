@@ -7,10 +7,10 @@
 pub mod arrivals;
 mod check;
 mod crash_point;
+mod effect;
 mod failure;
 mod faults;
 mod guards;
-mod hurt;
 mod kinds;
 mod limit;
 mod network;
@@ -28,10 +28,10 @@ use serde::{Deserialize, Serialize};
 
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
+pub use effect::{Hurt, Means};
 pub use failure::FailureOf2024;
 pub use faults::{FaultAt, Faults, RandomFaults, Required};
 pub use guards::{Guards, MoneyAtRisk};
-pub use hurt::{Hurt, Means};
 pub use kinds::FaultKind;
 pub use limit::Limit;
 pub use network::{BackEnd, Network, Packets};

@@ -11,11 +11,11 @@ use super::search::{Trial, repeated};
 use crate::checks::Finding;
 use crate::checks::verdict::{Exit, Verdict};
 use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::drill::drill;
-use crate::interrupt::Interrupt;
-use crate::judge::Judgement;
-use crate::progress::Live;
 use crate::run;
+use crate::run::drill::drill;
+use crate::run::interrupt::Interrupt;
+use crate::run::outcome::Judgement;
+use crate::run::progress::Live;
 use crate::say;
 use crate::scenario::Scenario;
 

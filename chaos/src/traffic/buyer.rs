@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::Market;
 use super::charge::Charge;
-use super::persist::Wish;
 use super::plan::{AfterIssue, Buyer, Ending};
+use super::retry::Wish;
 use crate::client::{Way, consistency};
 use crate::history::{
     Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request, SerialsSeen, WriteAnswer,

@@ -3,12 +3,16 @@
 //! Open loop: an arrival waits for nobody, and latency counts from the intended time. The one bound is on buyers at once
 //! (`clients.buyers_in_flight_max`); who arrives beyond it is shed by the tool and counted, never dropped in silence.
 
+pub mod auditor;
 pub mod buyer;
+pub mod capacity_probe;
 pub mod charge;
+pub mod clerk;
 pub mod gauges;
-pub mod pace;
-pub mod persist;
+pub mod operator;
 pub mod plan;
+pub mod provider;
+pub mod retry;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,12 +22,15 @@ use crate::client::Client;
 use crate::history::{HistoryClosed, Request};
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
-use crate::provider::Provider;
 use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
 use crate::util::task_group::Crowd;
+use provider::Provider;
 
 pub use gauges::Gauges;
+
+#[doc(hidden)]
+pub use crate::aliases::traffic::*;
 
 /// Where buyers, the provider and the cluster meet.
 pub struct Market {

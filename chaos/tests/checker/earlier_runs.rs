@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 use stampede_chaos::history::{Outcome, Record, RunFolder};
-use stampede_chaos::recheck::recheck;
+use stampede_chaos::run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
 

@@ -2,7 +2,7 @@
 
 use stampede_chaos::checks::verdict::Ruling;
 use stampede_chaos::history::*;
-use stampede_chaos::recheck::recheck;
+use stampede_chaos::run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
 

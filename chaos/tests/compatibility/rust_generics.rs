@@ -2,8 +2,9 @@
 
 use stampede_chaos::checks::{self, evidence};
 use stampede_chaos::host::network;
+use stampede_chaos::run::interrupt;
 use stampede_chaos::util::{stats, task_group};
-use stampede_chaos::{cluster, history, interrupt};
+use stampede_chaos::{cluster, history};
 
 use crate::support::rust_paths::any;
 

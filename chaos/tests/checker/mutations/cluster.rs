@@ -1,7 +1,7 @@
 //! What the nodes are to each other: V13, V16, V19 to V21, and the figures of the verdict.
 
-use stampede_chaos::judge::judge;
 use stampede_chaos::run::Ended;
+use stampede_chaos::run::outcome::judge;
 
 use super::*;
 

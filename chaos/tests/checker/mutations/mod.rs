@@ -18,7 +18,7 @@ use stampede_chaos::checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict}
 use stampede_chaos::checks::{Finding, Violation};
 use stampede_chaos::history::*;
 use stampede_chaos::proto::admin::scan_ledger_response::Item;
-use stampede_chaos::recheck::recheck;
+use stampede_chaos::run::recheck::recheck;
 
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 

@@ -14,7 +14,7 @@ use crate::client::{Answer, Beside, Call};
 use crate::history::{HistoryClosed, Outcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
 use crate::traffic::Market;
 use crate::traffic::charge::Charge;
-use crate::traffic::persist::{Open, Pause, retry_of};
+use crate::traffic::retry::{Open, Pause, retry_of};
 use crate::util::task_group::Crowd;
 
 /// Deliveries at once: far above what any scenario makes.

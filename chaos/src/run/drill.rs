@@ -6,8 +6,8 @@ use anyhow::Context;
 
 use crate::checks::verdict::FailOn;
 use crate::history::{RunFacts, RunFolder};
-use crate::interrupt::Interrupt;
-use crate::judge::{self, Judgement};
+use crate::run::interrupt::Interrupt;
+use crate::run::outcome::{self, Judgement};
 use crate::run::{self, Ended, Options};
 
 /// Runs a drill in which safety and objectives must both hold.
@@ -24,11 +24,11 @@ pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrup
     let (folder, ended) = run::run(options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
-    let judged = interrupt.unless(move || judge::judge(&of_run, &ended)).context("judging the run")?;
+    let judged = interrupt.unless(move || outcome::judge(&of_run, &ended)).context("judging the run")?;
     let judgement = match judged {
         Some(judgement) => judgement?.failing_on(fail_on, &left),
-        None if left.is_empty() => judge::judge(&folder, &Ended::Interrupted)?,
-        None => judge::judge(&folder, &Ended::LeftBehind(left))?,
+        None if left.is_empty() => outcome::judge(&folder, &Ended::Interrupted)?,
+        None => outcome::judge(&folder, &Ended::LeftBehind(left))?,
     };
     match RunFacts::note_exit(&folder, judgement.exit as u8) {
         // It was stopped before it began.

@@ -15,20 +15,20 @@ use tokio::time::Instant;
 use super::settle::{ask_unknowns, buy_fresh, converge, outlast_what_was_given_up};
 use super::sizing::{provoked, size_load};
 use super::{Aftermath, Ended, Options};
-use crate::auditor::Auditor;
-use crate::clerk::Clerk;
 use crate::client::Client;
+use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
 use crate::cluster::{Cluster, Node, Nodes, NotThere, UnexpectedExit};
-use crate::collect::{self, EventTail, LogFile, LogTail};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
 use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder};
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
-use crate::operator;
-use crate::progress::Progress;
+use crate::run::progress::Progress;
 use crate::scenario::{Scenario, Share};
+use crate::traffic::auditor::Auditor;
+use crate::traffic::clerk::Clerk;
+use crate::traffic::operator;
 use crate::traffic::{self, Gauges, Market};
 
 /// Of the source that this tool was built from; set by who builds it.

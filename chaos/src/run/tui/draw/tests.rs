@@ -8,7 +8,7 @@ use ratatui::buffer::Buffer;
 
 use super::*;
 use crate::host::network::Impairment;
-use crate::view::model::{Faults, Said, Traffic};
+use crate::run::tui::model::{Faults, Said, Traffic};
 
 const COLOURED: Paint = Paint { is_coloured: true };
 const PLAIN: Paint = Paint { is_coloured: false };

@@ -185,10 +185,10 @@ impl Pause {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{Recorded, UNUSED_PORT, a_market};
     use super::*;
     use crate::history::OpId;
     use crate::scenario::Span;
+    use crate::traffic::tests::{Recorded, UNUSED_PORT, a_market};
 
     /// Milliseconds, of a session that takes three quarters of each.
     fn pauses(nodes: usize, answer: &Answer) -> [u128; 8] {

@@ -7,8 +7,8 @@ use anyhow::Context;
 use tokio::time::sleep;
 
 use super::{Strike, Target, kill};
+use crate::cluster::collect;
 use crate::cluster::{Exit, Node};
-use crate::collect;
 use crate::history::FaultStage;
 use crate::host::bit_flip::{Damage, tear};
 use crate::limits;

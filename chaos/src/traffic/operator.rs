@@ -6,7 +6,7 @@ use crate::client::Way;
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::scenario::{Policy, Series, Span};
 use crate::traffic::Market;
-use crate::traffic::persist::Wish;
+use crate::traffic::retry::Wish;
 
 /// Session of the operator: buyers start at 1.
 const SESSION: u32 = 0;

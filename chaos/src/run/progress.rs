@@ -1,4 +1,4 @@
-//! What the run is doing, for people: the phase that it is in, and one line a second on standard error, unless [`crate::view`] shows
+//! What the run is doing, for people: the phase that it is in, and one line a second on standard error, unless [`crate::run::tui`] shows
 //! it on the whole terminal.
 
 use std::sync::Mutex;

@@ -3,10 +3,10 @@
 //!
 //! `watcher` looks at the run a few times a second and makes a [`model`] of it, `draw` puts that on a frame, `screen` is the
 //! terminal. Nothing here is evidence: what the view asks of the nodes is not in the history, and a red light of `lights` is a hint.
-//! Without a terminal there is the line a second of [`crate::progress`], which takes over too when the view ends early.
+//! Without a terminal there is the line a second of [`crate::run::progress`], which takes over too when the view ends early.
 
 mod draw;
-mod lights;
+mod indicators;
 pub mod model;
 mod screen;
 mod watcher;
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::progress::Live;
+use crate::run::progress::Live;
 use screen::Screen;
 use watcher::Watcher;
 

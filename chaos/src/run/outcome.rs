@@ -9,7 +9,7 @@ use crate::checks::replication::corruption;
 use crate::checks::verdict::{Exit, FailOn, Pause, Verdict};
 use crate::checks::{Evidence, Violation};
 use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
-use crate::recheck;
+use crate::run::recheck;
 use crate::run::{Aftermath, Ended};
 use crate::say;
 

@@ -17,7 +17,7 @@ use crate::history::{
 use crate::limits;
 use crate::scenario::Share;
 use crate::traffic::Market;
-use crate::traffic::persist::Wish;
+use crate::traffic::retry::Wish;
 use crate::util::hash::Set;
 
 /// One refund in so many is first told with a wrong amount, and one told again, and otherwise, after it was settled.

@@ -5,7 +5,7 @@
 //! afterwards is on the terminal's own screen.
 //!
 //! In the terminal's raw mode Ctrl-C is a key. It is made the signal that it would have been, to whom it would have gone, so
-//! [`crate::interrupt`] needs to know nothing of it. Keys are read here and not by crossterm, whose reader never returns from a
+//! [`crate::run::interrupt`] needs to know nothing of it. Keys are read here and not by crossterm, whose reader never returns from a
 //! terminal that is gone.
 
 use std::fs::File;

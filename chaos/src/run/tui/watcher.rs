@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::lights::{Lights, Writes};
+use super::indicators::{Lights, Writes};
 use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, Said, Traffic};
 use crate::cluster::Cluster;
 use crate::faults;
 use crate::history::{FaultEvent, FaultStage, Recorder, wire};
 use crate::host::network::{Direction, Network, Passage};
-use crate::progress::Progress;
 use crate::proto::admin::GetStatusResponse;
 use crate::run::at_risk_idr;
+use crate::run::progress::Progress;
 use crate::scenario::{FaultKind, Scenario};
 use crate::traffic::Gauges;
 
