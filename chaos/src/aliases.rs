@@ -6,6 +6,13 @@
 pub(crate) mod root {
     pub use crate::checks::verdict;
     pub use crate::cluster::collect;
+    pub use crate::commands::doctor;
+    pub use crate::commands::heal;
+    pub use crate::commands::plan as plan_text;
+    pub use crate::commands::planted;
+    pub use crate::commands::runs;
+    pub use crate::commands::shrink;
+    pub use crate::commands::suite;
     pub use crate::host::bit_flip as damage;
     pub use crate::host::disk;
     pub use crate::host::network;

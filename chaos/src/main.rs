@@ -14,19 +14,20 @@ use clap::Parser;
 use cli::{Cli, Command, RunArguments, ShrinkArguments};
 use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
+use stampede_chaos::commands::planted;
+use stampede_chaos::commands::runs::{self, Format, PastRun};
+use stampede_chaos::commands::shrink::{self, Failed};
+use stampede_chaos::commands::{doctor, heal, plan, suite};
 use stampede_chaos::history::{RunFacts, RunFolder};
 use stampede_chaos::host::undo::Confirmed;
 use stampede_chaos::host::watchdog;
-use stampede_chaos::planted;
 use stampede_chaos::run::drill::drill_failing_on;
 use stampede_chaos::run::interrupt::Interrupt;
 use stampede_chaos::run::progress::Live;
 use stampede_chaos::run::{self, Options};
 use stampede_chaos::run::{outcome, tui};
-use stampede_chaos::runs::{self, Format, PastRun};
 use stampede_chaos::scenario::Scenario;
-use stampede_chaos::shrink::{self, Failed};
-use stampede_chaos::{doctor, heal, plan_text, say, say_aside, suite};
+use stampede_chaos::{say, say_aside};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -73,7 +74,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {
-                print_whole(&plan_text::plan(&scenario, seed))?;
+                print_whole(&plan::plan(&scenario, seed))?;
                 Ok(Exit::Held)
             }
             Err(error) => Ok(usage(&error)),

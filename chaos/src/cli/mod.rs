@@ -7,11 +7,12 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 use stampede_chaos::checks::verdict::FailOn;
+use stampede_chaos::commands::runs::Format;
+use stampede_chaos::commands::{planted, shrink};
 use stampede_chaos::history::folder::DRILLS;
 use stampede_chaos::host::watchdog;
-use stampede_chaos::runs::Format;
+use stampede_chaos::limits;
 use stampede_chaos::scenario::Span;
-use stampede_chaos::{limits, planted, shrink};
 
 const EXIT_CODES: &str = "Exit codes:
   0    held

@@ -177,7 +177,7 @@ fn v11_the_search_alone_finds_an_answer_that_no_order_of_calls_explains() {
     read.answer = ReadAnswer::Absent;
     let op = answer.op;
     let mut finding = Finding::new("V11", "the search alone");
-    search::orders_can_be_explained(&ops(&run), &mut finding);
+    linearizability_search::orders_can_be_explained(&ops(&run), &mut finding);
     assert!(finding.shown.iter().any(|shown| shown.ops.contains(&op.0)), "{finding:?}");
 }
 

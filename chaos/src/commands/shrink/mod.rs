@@ -19,12 +19,12 @@ use anyhow::{Context, bail, ensure};
 
 use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, node_version};
-use crate::doctor;
+use crate::commands::doctor;
+use crate::commands::runs::PastRun;
 use crate::faults::plan::Plan;
 use crate::history::Sizing;
 use crate::run;
 use crate::run::interrupt::Interrupt;
-use crate::runs::PastRun;
 use crate::say;
 use crate::scenario::Scenario;
 use pieces::Pieces;

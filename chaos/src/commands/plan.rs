@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::doctor;
+use crate::commands::doctor;
 use crate::faults;
 use crate::faults::plan::PlannedFault;
 use crate::scenario::{BackEnd, Hurt, Scenario};

@@ -12,7 +12,7 @@ use anyhow::ensure;
 
 use crate::checks::verdict::{Exit, FailOn, Objectives};
 use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::doctor;
+use crate::commands::doctor;
 use crate::limits;
 use crate::run;
 use crate::run::drill::drill_failing_on;

@@ -119,10 +119,10 @@ fn only<'a>(faults: impl Iterator<Item = (Span, &'a FaultWhen)>, is_kept: impl F
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::commands::shrink::as_file;
     use crate::faults::plan::plan;
     use crate::scenario::BUILT_IN;
     use crate::scenario::Parameters;
-    use crate::shrink::as_file;
 
     #[test]
     fn all_pieces_of_a_scenario_are_its_schedule_again() {

@@ -35,8 +35,8 @@ pub(super) fn fewer_buyers(scenario: &Scenario) -> Option<Scenario> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::commands::shrink::pieces::Pieces;
     use crate::faults::plan::plan;
-    use crate::shrink::pieces::Pieces;
 
     fn phases(mut scenario: Scenario) -> Vec<u64> {
         let mut phases = Vec::new();
