@@ -8,6 +8,10 @@ pub(crate) mod operations {
     pub use crate::operations::storage_stats as figures;
 }
 
+pub(crate) mod storage {
+    pub use crate::storage::ledger::snapshot;
+}
+
 pub(crate) mod transport {
     pub use crate::transport::admin::members;
     pub use crate::transport::admin::support;

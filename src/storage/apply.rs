@@ -1,7 +1,7 @@
 //! What committed entries do to a ledger: shared by every ledger store, on disk and in the simulation, so that all of them
 //! count time and digest alike, and leave the same audit record.
 
-use super::audit::AuditName;
+use super::audit_record::AuditName;
 use super::codec::{Audited, encode_audited};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};

@@ -9,6 +9,7 @@
 
 pub mod apply;
 pub mod audit;
+mod audit_record;
 pub mod cluster;
 pub mod codec;
 pub mod crash_point;
@@ -16,10 +17,10 @@ pub mod data_dir;
 mod diagnostics;
 pub mod digest;
 mod files;
+mod format;
 pub mod keys;
 pub mod ledger;
 pub mod log;
-pub mod snapshot;
 mod stats;
 
 use std::future::Future;
@@ -28,17 +29,20 @@ use std::ops::Range;
 use bytes::Bytes;
 
 pub use apply::{AppliedEntry, apply_entry};
-pub use audit::AuditName;
+pub use audit_record::AuditName;
 pub use cluster::{ClusterCommand, ClusterState};
 pub use data_dir::DataDir;
 pub use diagnostics::{StoreReport, end_of_file};
+pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
 pub use ledger::{Due, LedgerScan, Page, RefundsDue, RocksLedger, RocksView};
 pub use log::RocksLog;
-pub use snapshot::{RocksSnapshot, SnapshotReceiver};
 pub use stats::{DiskFigures, StoreFigures};
 
 use crate::domain::{Command, LedgerTime, LedgerView, Reply};
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
+
+#[doc(hidden)]
+pub use crate::aliases::storage::*;
 
 /// The node cannot go on. Never retried, never read as "nothing there".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -10,7 +10,8 @@ mod codec;
 pub mod coded;
 pub mod delimited;
 pub mod folder;
-pub mod lists;
+pub mod ids;
+mod lists;
 pub mod observed;
 mod payment_id;
 pub mod reader;
@@ -22,6 +23,7 @@ pub use active_faults::FaultsOn;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder, Sizing};
+pub use ids::{order_id, order_text, series_code, series_text};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,

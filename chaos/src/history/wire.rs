@@ -7,7 +7,7 @@ use super::observed::{
     SerialsSeen, SettlementSeen, StampingSeen,
 };
 use super::record::{Digest, OrderId, PaymentName, Place, Receipt};
-use crate::model::{order_id, series_code};
+use super::{order_id, series_code};
 use crate::proto::{admin, v1};
 
 #[must_use]

@@ -6,7 +6,7 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{DelimitedReader, OrderId, PaymentName, Place, Request, SeriesCode, wire};
+use crate::history::{DelimitedReader, OrderId, PaymentName, Place, Request, SeriesCode, order_id, series_code, wire};
 use crate::proto::admin::logged_command::Command;
 use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported};
 
@@ -257,26 +257,4 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         },
     };
     Some(LoggedCommand::Client(request))
-}
-
-/// `None` if it is no UUID.
-#[must_use]
-pub fn order_id(text: &str) -> Option<OrderId> {
-    uuid::Uuid::try_parse(text).ok().map(uuid::Uuid::into_bytes)
-}
-
-#[must_use]
-pub fn order_text(order: OrderId) -> String {
-    uuid::Uuid::from_bytes(order).to_string()
-}
-
-/// `None` if it has not three bytes.
-#[must_use]
-pub fn series_code(text: &str) -> Option<SeriesCode> {
-    text.as_bytes().try_into().ok()
-}
-
-#[must_use]
-pub fn series_text(series: SeriesCode) -> String {
-    String::from_utf8_lossy(&series).into_owned()
 }

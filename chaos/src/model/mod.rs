@@ -12,7 +12,8 @@ mod log;
 mod reply;
 pub mod serial_code;
 
+pub use crate::history::{order_id, order_text, series_code, series_text};
 pub use event::{event_of, expired};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
-pub use log::{Entry, Log, LoggedCommand, Outline, order_id, order_text, series_code, series_text};
+pub use log::{Entry, Log, LoggedCommand, Outline};
 pub use reply::{Answer, Reply};

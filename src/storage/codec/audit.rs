@@ -7,7 +7,7 @@ use super::{corrupt, fixed, message, order_id, order_id_bytes, present, reply_fr
 use crate::domain::{LedgerTime, OrderId, Reply};
 use crate::proto::storage as proto;
 use crate::proto::storage::audit_record::Body;
-use crate::storage::audit::{AuditBody, AuditName, AuditRecord, AuditedCommand};
+use crate::storage::audit_record::{AuditBody, AuditName, AuditRecord, AuditedCommand};
 use crate::storage::cluster::ClusterOutcome;
 use crate::storage::{CommandBatch, LogPosition, StorageError};
 

@@ -11,7 +11,7 @@ use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Payment, Qu
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::order_record::State;
-use crate::storage::audit::AuditName;
+use crate::storage::audit_record::AuditName;
 use crate::storage::{LedgerMeta, StateDigest, StorageError};
 
 #[must_use]

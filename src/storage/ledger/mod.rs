@@ -28,6 +28,7 @@ mod list;
 mod planted_losses;
 mod refunds_due;
 mod scan;
+pub mod snapshot;
 mod view;
 mod worker;
 
@@ -46,11 +47,11 @@ pub use scan::LedgerScan;
 pub use view::RocksView;
 
 use super::files::io;
-use super::snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
 use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreFigures, StoreReport};
 use crate::domain::{LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
+use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
 
 pub(super) use generation::{Generation, refuse_remains};
 pub(super) use scan::digest_of_checkpoint;

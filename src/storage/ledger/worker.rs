@@ -29,7 +29,7 @@ use crate::planted;
 use crate::storage::apply::apply_entry;
 use crate::storage::codec::encode_meta;
 use crate::storage::files::{remove_dir, rocks};
-use crate::storage::snapshot::{RocksSnapshot, Snapshots};
+use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
 
 type Answer<T> = oneshot::Sender<Result<T, StorageError>>;

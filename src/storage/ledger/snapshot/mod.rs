@@ -27,13 +27,13 @@ use prost::Message;
 
 pub use transfer::SnapshotReceiver;
 
-use super::codec::{corrupt, meta_from_proto, meta_to_proto};
-use super::data_dir::{FORMAT_VERSION, check_format};
-use super::files::{create_dir, io, names_in, off_the_workers, read_file, remove_dir, replace_file, sync_dir};
-use super::{LedgerMeta, StorageError, crash_point};
 use crate::limits;
 use crate::planted;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
+use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
+use crate::storage::files::{create_dir, io, names_in, off_the_workers, read_file, remove_dir, replace_file, sync_dir};
+use crate::storage::format::{FORMAT_VERSION, check_format};
+use crate::storage::{LedgerMeta, StorageError, crash_point};
 
 const MANIFEST: &str = "stampede-manifest";
 const BUILDING: &str = "building-";
@@ -121,7 +121,7 @@ impl RocksSnapshot {
 
     /// Checks every file, then makes a directory of its own for a database: table files never change, so they are linked;
     /// the others are copied.
-    pub(super) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
+    pub(crate) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
         let dir = self.dir();
         create_dir(target)?;
         for file in &self.manifest().files {
@@ -163,7 +163,7 @@ fn describe(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
 }
 
 /// The snapshots of a node.
-pub(super) struct Snapshots {
+pub(crate) struct Snapshots {
     dir: PathBuf,
     /// Oldest first.
     kept: Mutex<Vec<RocksSnapshot>>,
@@ -175,7 +175,7 @@ pub(super) struct Snapshots {
 
 impl Snapshots {
     /// Finds the complete ones, removes what a crash left.
-    pub(super) fn open(dir: &Path) -> Result<Self, StorageError> {
+    pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
         create_dir(dir)?;
         let mut kept = Vec::new();
         for name in names_in(dir)? {
@@ -200,7 +200,7 @@ impl Snapshots {
         Ok(snapshots)
     }
 
-    pub(super) fn newest(&self) -> Option<RocksSnapshot> {
+    pub(crate) fn newest(&self) -> Option<RocksSnapshot> {
         lock(&self.kept).last().cloned()
     }
 
@@ -209,12 +209,12 @@ impl Snapshots {
     }
 
     /// Where the next checkpoint goes; it does not exist.
-    pub(super) fn building_path(&self) -> PathBuf {
+    pub(crate) fn building_path(&self) -> PathBuf {
         self.fresh(BUILDING)
     }
 
     /// Makes a snapshot of the checkpoint in `building`.
-    pub(super) fn finish_build(&self, building: &Path, meta: LedgerMeta) -> Result<RocksSnapshot, StorageError> {
+    pub(crate) fn finish_build(&self, building: &Path, meta: LedgerMeta) -> Result<RocksSnapshot, StorageError> {
         let _one_at_a_time = lock(&self.finishing);
         if let Some(same) = self.find(&name_of(&meta)) {
             remove_dir(building)?;
@@ -240,13 +240,13 @@ impl Snapshots {
         Ok(snapshot)
     }
 
-    pub(super) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+    pub(crate) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
         acceptable(&manifest)?;
         SnapshotReceiver::create(self.fresh(INCOMING), manifest)
     }
 
     /// An installed snapshot is one of ours from now on.
-    pub(super) fn adopt(&self, snapshot: &RocksSnapshot) -> Result<(), StorageError> {
+    pub(crate) fn adopt(&self, snapshot: &RocksSnapshot) -> Result<(), StorageError> {
         if self.find(&snapshot.name()).is_some() {
             return Ok(());
         }
