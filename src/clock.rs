@@ -24,7 +24,8 @@ pub use wrong::set_wrong;
 /// A clock that a drill made wrong.
 #[cfg(feature = "drill-controls")]
 mod wrong {
-    use std::sync::{Mutex, PoisonError};
+
+    use parking_lot::Mutex;
 
     #[derive(Default)]
     struct Wrong {
@@ -39,11 +40,11 @@ mod wrong {
     /// From now on this process' clock is `ahead_ms` ahead of the machine's, and gains `gain_ppm` millionths of what passes.
     pub fn set_wrong(ahead_ms: i64, gain_ppm: i64) {
         let wrong = Wrong { set_at_ms: super::machine_ms(), ahead_ms, gain_ppm };
-        *WRONG.lock().unwrap_or_else(PoisonError::into_inner) = wrong;
+        *WRONG.lock() = wrong;
     }
 
     pub(super) fn shown_ms(machine_ms: u64) -> u64 {
-        WRONG.lock().unwrap_or_else(PoisonError::into_inner).shown_ms(machine_ms)
+        WRONG.lock().shown_ms(machine_ms)
     }
 
     impl Wrong {

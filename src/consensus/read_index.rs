@@ -3,7 +3,7 @@
 //!
 //! Reads that wait at the same time share one round: a round answers exactly those that were there before it began.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use openraft::async_runtime::Select2;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -11,6 +11,7 @@ use openraft::errors::{LinearizableReadError, RaftError};
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Raft, ReadPolicy};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::api::{ReadError, RetryReason};
@@ -231,7 +232,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
 }
 
 fn lock(rounds: &Mutex<Rounds>) -> MutexGuard<'_, Rounds> {
-    rounds.lock().unwrap_or_else(PoisonError::into_inner)
+    rounds.lock()
 }
 
 /// Whoever waits now; none left: the next one starts the rounds anew.

@@ -83,8 +83,8 @@ mod tests {
         let free = |free_bytes| Ok(DiskFigures { size_bytes: 10_000, free_bytes });
         let mut answers = vec![free(2_000), free(10), free(20), gone(), free(0), free(5_000)].into_iter();
         let (asked, mut told) = tokio::sync::mpsc::unbounded_channel();
-        let answers = std::sync::Mutex::new(move || answers.next().unwrap_or_else(gone));
-        let ask = move || (answers.lock().unwrap())();
+        let answers = parking_lot::Mutex::new(move || answers.next().unwrap_or_else(gone));
+        let ask = move || (answers.lock())();
         let watching = tokio::spawn(DiskFloor::new(FLOOR).watch(ask, move |is_low| asked.send(is_low).unwrap()));
         assert_eq!((told.recv().await, told.recv().await), (Some(true), Some(false)));
         watching.abort();

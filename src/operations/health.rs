@@ -4,7 +4,8 @@
 //! leader is not restarted node by node.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
@@ -38,7 +39,7 @@ impl Lifecycle {
     }
 
     fn series_of_other_keys(&self) -> MutexGuard<'_, Vec<String>> {
-        self.series_of_other_keys.lock().unwrap_or_else(PoisonError::into_inner)
+        self.series_of_other_keys.lock()
     }
 }
 

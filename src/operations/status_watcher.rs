@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use crate::consensus::NodeStatus;
 
@@ -85,7 +86,7 @@ impl Seen {
     }
 
     fn note_others(&self, now: &NodeStatus, answer_within: Duration) {
-        let changes = self.others.lock().unwrap_or_else(PoisonError::into_inner).look(now, answer_within, Instant::now());
+        let changes = self.others.lock().look(now, answer_within, Instant::now());
         let (leader, term) = (now.leader, now.term);
         for change in changes {
             match change {

@@ -17,8 +17,8 @@
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 
 use super::codec::corrupt;
@@ -245,7 +245,7 @@ impl DataDir {
 
     fn identity_lock(&self) -> MutexGuard<'_, NodeIdentity> {
         // The value is replaced whole, after the write: a panic elsewhere leaves it right.
-        self.identity.lock().unwrap_or_else(PoisonError::into_inner)
+        self.identity.lock()
     }
 }
 

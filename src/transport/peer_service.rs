@@ -1,11 +1,12 @@
 //! `stampede.raft.v1.PeerService`: other nodes' calls, admitted and handed to consensus.
 
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status, Streaming};
@@ -94,13 +95,13 @@ impl PeerService for Peers {
         let found = unread.clone();
         let requests = incoming
             .scan((), move |(), request| {
-                let request = request.map_err(|status| *found.lock().unwrap_or_else(PoisonError::into_inner) = Some(status));
+                let request = request.map_err(|status| *found.lock() = Some(status));
                 std::future::ready(request.ok())
             })
             .take_until(stopped);
         let answers = self.node.on_append(requests.boxed()).map(|answer| answer.map_err(|error| Failure::from(error).status()));
         let end = stream::once(async move {
-            let status = unread.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let status = unread.lock().take();
             call.end(status.as_ref().map_or(Code::Ok, Status::code));
             status
         });

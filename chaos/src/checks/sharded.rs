@@ -1,8 +1,9 @@
 //! What is judged lot by lot, and put together for the run.
 
 use std::io;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
+
+use parking_lot::Mutex;
 
 use super::consistency::commit_progress::Reach;
 use super::consistency::idempotence::Groups;
@@ -60,8 +61,6 @@ pub struct OfLots {
     /// When each order's issue was first acknowledged.
     pub issued_ns: Vec<u64>,
 }
-
-const NOBODY_PANICS: &str = "nobody panics while holding it";
 
 impl OfLots {
     fn of(case: &Case) -> Self {
@@ -127,8 +126,8 @@ impl OfLots {
                     of_stack.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, lot)));
                     of_ops.extend(lot.ops.iter().map(|op| (op.nth, Moment::of(op))));
                 })?;
-                judged.lock().expect(NOBODY_PANICS).push((stack, of_stack));
-                moments.lock().expect(NOBODY_PANICS).extend(of_ops);
+                judged.lock().push((stack, of_stack));
+                moments.lock().extend(of_ops);
             }
         };
         let workers = std::thread::available_parallelism().map_or(1, usize::from).min(STACKS_AT_ONCE);
@@ -138,12 +137,12 @@ impl OfLots {
                 workers.into_iter().map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
             results.collect::<io::Result<Vec<()>>>()
         })?;
-        let mut judged = judged.into_inner().expect(NOBODY_PANICS);
+        let mut judged = judged.into_inner();
         // Whoever judged it: a run that is judged twice reads the same.
         judged.sort_unstable_by_key(|(stack, _)| *stack);
         let mut all = Self::default();
         judged.into_iter().for_each(|(_, of_stack)| all.merge(of_stack));
-        let (nths, moments) = moments.into_inner().expect(NOBODY_PANICS);
+        let (nths, moments) = moments.into_inner();
         assert_eq!(moments.len(), evidence.calls, "every call is in a lot");
         Ok((all, in_their_order(nths, moments)))
     }

@@ -19,11 +19,12 @@ mod operators;
 mod stream;
 mod webhook;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
@@ -124,7 +125,7 @@ struct Aftermath {
 
 impl Aftermath {
     fn note_oddity(&self, what: String) {
-        let mut oddities = self.oddities.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut oddities = self.oddities.lock();
         if oddities.len() < limits::ODDITIES_MAX {
             oddities.push(what);
         }
@@ -248,7 +249,7 @@ impl Client {
     /// Answers so far that break the protocol, such as a second one to the same batch.
     #[must_use]
     pub fn oddities(&self) -> Vec<String> {
-        self.aftermath.oddities.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.aftermath.oddities.lock().clone()
     }
 
     /// Sends once.

@@ -311,7 +311,8 @@ fn outcome(result: Option<CommandResult>) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
+
+    use parking_lot::Mutex;
 
     use super::*;
     use crate::client::Way;
@@ -358,7 +359,7 @@ mod tests {
         }
 
         fn oddities(&self) -> Vec<String> {
-            self.sender.aftermath.oddities.lock().unwrap().clone()
+            self.sender.aftermath.oddities.lock().clone()
         }
 
         /// How many answers and how many late answers were recorded.

@@ -1,10 +1,10 @@
 //! Links between nodes in the hands of commands: one for each directed link that is cut, one for each that is joined.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context;
 use futures_util::future::try_join_all;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::commands::Runner;
 use super::file::Taken;
@@ -52,7 +52,7 @@ impl Links {
     }
 
     fn now_cut(&self) -> MutexGuard<'_, BTreeSet<Direction>> {
-        self.cut.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cut.lock()
     }
 }
 

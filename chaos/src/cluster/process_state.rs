@@ -3,10 +3,11 @@
 //! It goes into the history from here, however the process is controlled.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -127,7 +128,7 @@ impl Life {
     }
 
     pub(super) fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.shared.unexpected.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.shared.unexpected.lock().clone()
     }
 
     /// It was started. `pid`: 0 if it is no process of this machine's that the tool knows.
@@ -146,12 +147,12 @@ impl Life {
 
     /// Whether a process that is so old is another than the one that was last started or found: somebody else started it.
     pub(super) fn is_another(&self, uptime_ms: u64) -> bool {
-        let answered = *self.shared.answered.lock().unwrap_or_else(PoisonError::into_inner);
+        let answered = *self.shared.answered.lock();
         answered.is_some_and(|answered| is_younger(uptime_ms, answered.elapsed()))
     }
 
     fn set_answered(&self, at: Option<Instant>) {
-        *self.shared.answered.lock().unwrap_or_else(PoisonError::into_inner) = at;
+        *self.shared.answered.lock() = at;
     }
 
     /// Before anything that takes time: who signals its number now may hit somebody else.
@@ -168,7 +169,7 @@ impl Life {
         if !self.is_told_to_end() {
             self.shared.ended_by_itself.store(true, Ordering::SeqCst);
             let unexpected = UnexpectedExit { node: self.node, exit };
-            self.shared.unexpected.lock().unwrap_or_else(PoisonError::into_inner).push(unexpected);
+            self.shared.unexpected.lock().push(unexpected);
         }
         self.shared.process.send_replace(Process::Down(Some(exit)));
     }

@@ -4,11 +4,11 @@
 //! watchdog, ports, disks and namespaces, and looks for leftovers of its own alone; what two of them share is the machine's time.
 
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::Instant;
 
 use anyhow::ensure;
+use parking_lot::Mutex;
 
 use crate::checks::verdict::{Exit, FailOn, Objectives};
 use crate::cluster::{Binaries, Nodes, remove_data};
@@ -138,12 +138,12 @@ fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
 fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
     let (waiting, done) = (Mutex::new(runs.into_iter()), Mutex::new(Vec::new()));
     // The lock is let go before the run begins.
-    let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
+    let next = || waiting.lock().next();
     let work = || {
         while let Some(run) = next() {
             let one = one_run(run);
             let is_over = one.exit == Exit::Interrupted;
-            done.lock().unwrap_or_else(PoisonError::into_inner).push(one);
+            done.lock().push(one);
             if is_over {
                 return;
             }
@@ -151,7 +151,7 @@ fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + 
     };
     // It joins them, and a panic of one is a panic here.
     thread::scope(|scope| (0..jobs).for_each(|_| drop(scope.spawn(work))));
-    done.into_inner().unwrap_or_else(PoisonError::into_inner)
+    done.into_inner()
 }
 
 fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> Done {

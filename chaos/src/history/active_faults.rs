@@ -1,7 +1,9 @@
 //! The faults that are on, as they are told to the history: for whoever watches a run while it lasts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::cluster::{FaultEvent, FaultStage};
 
@@ -20,7 +22,7 @@ struct Told {
 
 impl FaultsOn {
     pub(crate) fn note(&self, event: &FaultEvent) {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut told = self.0.lock();
         let place = (event.fault, event.node);
         match event.stage {
             FaultStage::Planned => {}
@@ -39,19 +41,19 @@ impl FaultsOn {
     /// By number and node.
     #[must_use]
     pub fn now(&self) -> Vec<FaultEvent> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).on.values().cloned().collect()
+        self.0.lock().on.values().cloned().collect()
     }
 
     /// Faults of a kind that have fired so far.
     #[must_use]
     pub fn fired(&self, kind: &str) -> usize {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).fired.values().filter(|fired| *fired == kind).count()
+        self.0.lock().fired.values().filter(|fired| *fired == kind).count()
     }
 
     /// Faults that were seen to hurt.
     #[must_use]
     pub fn landed(&self) -> usize {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).landed.len()
+        self.0.lock().landed.len()
     }
 }
 

@@ -17,12 +17,13 @@ use std::io::{self, BufRead, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use nix::sys::signal::{SigSet, Signal};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::host::disk;
@@ -89,7 +90,7 @@ impl Watchdog {
     fn tell(&self, word: &Word) -> io::Result<()> {
         let mut line = serde_json::to_string(word)?;
         line.push('\n');
-        let mut pipes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pipes = self.0.lock();
         pipes.0.write_all(line.as_bytes())?;
         hear(&mut pipes.1)
     }

@@ -1,10 +1,10 @@
 //! What the run is doing, for people: the phase that it is in, and one line a second on standard error, unless [`crate::run::tui`] shows
 //! it on the whole terminal.
 
-use std::sync::Mutex;
-use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Instant;
+
+use parking_lot::Mutex;
 
 use crate::cluster::Cluster;
 use crate::say_aside;
@@ -41,12 +41,12 @@ impl Progress {
     }
 
     pub fn enter(&self, phase: &'static str) {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        *self.phase.lock() = phase;
     }
 
     #[must_use]
     pub fn phase(&self) -> &'static str {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.phase.lock()
     }
 
     /// No lines as long as `is`.

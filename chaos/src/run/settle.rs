@@ -1,7 +1,7 @@
 //! After the heal: fresh writes must succeed, every unknown is asked about, the replicas must come together.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -29,7 +29,7 @@ const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
 /// Waits until nobody has a call any more that was given up: what is not there from then on, behind one more write, never comes.
 pub(super) async fn outlast_what_was_given_up(market: &Market) {
     market.client.wait_silent().await;
-    let is_any_left = !market.left_unknown.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+    let is_any_left = !market.left_unknown.lock().is_empty();
     if is_any_left {
         tokio::time::sleep(server_deadline(&market.clients)).await;
     }
@@ -49,7 +49,7 @@ fn server_deadline(clients: &Clients) -> Duration {
 /// # Errors
 /// The history can no longer be written.
 pub(super) async fn ask_unknowns(market: &Market, bound: Duration) -> Result<(), HistoryClosed> {
-    let left = std::mem::take(&mut *market.left_unknown.lock().unwrap_or_else(PoisonError::into_inner));
+    let left = std::mem::take(&mut *market.left_unknown.lock());
     let questions = left.into_iter().filter_map(|request| question(&request)).zip(FIRST_SESSION..);
     let asking = futures_util::stream::iter(questions)
         .map(|(request, session)| async move {

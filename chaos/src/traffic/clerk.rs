@@ -4,9 +4,10 @@
 //! books is never paid out again: what the ledger still shows as due is told once more, under the same name. Which refunds the
 //! clerk takes on is drawn from the seed and the payment's id, so that some stay due.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures_util::StreamExt;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::client::Way;
@@ -81,7 +82,7 @@ impl Clerk {
             return Ok(());
         }
         let reference: Text = format!("back-{}", refund.payment.payment_id).into();
-        let first = self.books.lock().unwrap_or_else(PoisonError::into_inner).insert(refund.payment.clone());
+        let first = self.books.lock().insert(refund.payment.clone());
         let settle = |amount_idr, reference: &Text| Request::SettleRefund {
             payment: refund.payment.clone(),
             amount_idr,

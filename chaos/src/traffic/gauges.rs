@@ -1,9 +1,9 @@
 //! Counts for the progress line. The verdict does not rest on them: it comes from the history.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 use hdrhistogram::Histogram;
+use parking_lot::Mutex;
 
 /// Highest latency that is told apart, microseconds.
 const LATENCY_US_MAX: u64 = 120_000_000;
@@ -38,12 +38,12 @@ impl Default for Gauges {
 impl Gauges {
     pub fn order_placed(&self, latency_ns: u64) {
         self.placed.fetch_add(1, Ordering::Relaxed);
-        self.latency_us.lock().unwrap_or_else(PoisonError::into_inner).saturating_record(latency_ns / 1_000);
+        self.latency_us.lock().saturating_record(latency_ns / 1_000);
     }
 
     /// 99th percentile in milliseconds since the last call; `None` if nothing was answered.
     pub fn take_p99_ms(&self) -> Option<u64> {
-        let mut latency = self.latency_us.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latency = self.latency_us.lock();
         let p99 = (!latency.is_empty()).then(|| latency.value_at_quantile(0.99) / 1_000);
         latency.reset();
         p99

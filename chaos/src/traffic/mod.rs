@@ -40,7 +40,7 @@ pub struct Market {
     pub(crate) gauges: Arc<Gauges>,
     pub(crate) clients: Clients,
     /// Requests that were given up while their effect was unknown.
-    pub(crate) left_unknown: std::sync::Mutex<Vec<Request>>,
+    pub(crate) left_unknown: parking_lot::Mutex<Vec<Request>>,
     buyers: Crowd,
     history_closed: AtomicBool,
 }
@@ -54,7 +54,7 @@ impl Market {
             codes,
             gauges,
             clients: scenario.clients,
-            left_unknown: std::sync::Mutex::default(),
+            left_unknown: parking_lot::Mutex::default(),
             buyers: Crowd::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })
@@ -201,7 +201,7 @@ pub(crate) mod tests {
         assert!(!market.wait_finished(Duration::ZERO).await);
         market.close().await;
         assert!(market.wait_finished(Duration::ZERO).await, "all have left");
-        assert_eq!(market.left_unknown.lock().unwrap().len(), 3);
+        assert_eq!(market.left_unknown.lock().len(), 3);
         drop(silent);
         let Recorded { invokes, outcomes, .. } = recorded.read(market).await;
         assert_eq!(invokes.len(), outcomes.len(), "each call has an outcome");

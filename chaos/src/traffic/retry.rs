@@ -1,6 +1,5 @@
 //! The same request again, at another node, until its outcome is known.
 
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -145,7 +144,7 @@ impl Drop for Open<'_> {
         }
         let may_have_happened = self.is_unknown || self.in_flight;
         if let Some(request) = self.request.take().filter(|_| may_have_happened) {
-            self.market.left_unknown.lock().unwrap_or_else(PoisonError::into_inner).push(request);
+            self.market.left_unknown.lock().push(request);
         }
     }
 }
@@ -243,7 +242,7 @@ mod tests {
     async fn who_takes_not_done_for_the_last_word_sends_once() {
         let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
-        assert!(market.left_unknown.lock().unwrap().is_empty());
+        assert!(market.left_unknown.lock().is_empty());
         assert_eq!(recorded.read(market).await.invokes.len(), 1);
     }
 
@@ -255,7 +254,7 @@ mod tests {
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
         let (market, _history) = a_market(&ports, |clients| clients.attempt_deadline = attempt);
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
-        assert_eq!(market.left_unknown.lock().unwrap().len(), 1);
+        assert_eq!(market.left_unknown.lock().len(), 1);
     }
 
     #[tokio::test]
@@ -269,7 +268,7 @@ mod tests {
             tokio::task::yield_now().await;
         }
         drop(sending);
-        let left = market.left_unknown.lock().unwrap().clone();
+        let left = market.left_unknown.lock().clone();
         assert_eq!(left, [Request::CancelOrder { order: [1; 16] }]);
         drop(silent);
         let Recorded { outcomes, .. } = recorded.read(market).await;

@@ -13,7 +13,7 @@
 //! has less time left by as much, once it goes on.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -21,6 +21,7 @@ use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
+use parking_lot::Mutex;
 
 use crate::consensus::api::Clock;
 use crate::consensus::types::TypeConfig;
@@ -69,7 +70,7 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
     pub(crate) fn heard(&self, peer: u64, clock_ms: u64) {
         if clock_ms > 0 {
             let told = Told { clock_ms, at: TypeConfig::<RT>::now() };
-            self.peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, told);
+            self.peers.lock().insert(peer, told);
         }
     }
 
@@ -92,7 +93,7 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
     fn clocks(&self) -> (BTreeMap<u64, u64>, usize) {
         let Some(metrics) = self.metrics.get() else { return ([(0, self.own_ms())].into(), 1) };
         let metrics = metrics.borrow_watched();
-        let peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let peers = self.peers.lock();
         let voters: Vec<u64> = metrics.membership_config.membership().voter_ids().collect();
         let told = |voter: &u64| Some((*voter, peers.get(voter)?.clock_ms()?));
         let mut clocks: BTreeMap<u64, u64> = voters.iter().filter_map(told).collect();

@@ -10,7 +10,8 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::limits;
 
@@ -35,7 +36,7 @@ impl LowDisks {
 
     /// `peer` answered.
     pub(crate) fn heard(&self, peer: u64, is_low: bool) {
-        let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = self.peers.lock();
         if is_low {
             peers.insert(peer)
         } else {
@@ -44,7 +45,7 @@ impl LowDisks {
     }
 
     pub(crate) fn peer(&self, peer: u64) -> bool {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner).contains(&peer)
+        self.peers.lock().contains(&peer)
     }
 
     /// The leader of `term`, which may be this node, refuses new orders or does not. Of an earlier term it no longer counts.

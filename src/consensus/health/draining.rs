@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 #[derive(Debug, Default)]
 pub(crate) struct Draining {
@@ -19,10 +20,10 @@ impl Draining {
     }
 
     pub(crate) fn heard(&self, peer: u64, is_draining: bool) {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, is_draining);
+        self.peers.lock().insert(peer, is_draining);
     }
 
     pub(crate) fn peer(&self, peer: u64) -> bool {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner).get(&peer) == Some(&true)
+        self.peers.lock().get(&peer) == Some(&true)
     }
 }

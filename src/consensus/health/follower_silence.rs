@@ -10,7 +10,7 @@
 //! the last (`heartbeats_arrive_although_none_is_answered`).
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -18,6 +18,7 @@ use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
+use parking_lot::Mutex;
 
 use crate::consensus::types::TypeConfig;
 
@@ -50,7 +51,7 @@ impl<RT: AsyncRuntime> Unanswered<RT> {
     /// answered none. A new leader has sent none before.
     pub(crate) fn sent(&self, peer: u64, term: u64) -> Duration {
         let sent = || Sent { term, at: TypeConfig::<RT>::now() };
-        let mut first = self.first.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first = self.first.lock();
         let of_peer = first.entry(peer).or_insert_with(sent);
         if of_peer.term != term {
             *of_peer = sent();
@@ -63,7 +64,7 @@ impl<RT: AsyncRuntime> Unanswered<RT> {
     }
 
     pub(crate) fn answered(&self, peer: u64) {
-        self.first.lock().unwrap_or_else(PoisonError::into_inner).remove(&peer);
+        self.first.lock().remove(&peer);
     }
 
     /// While the voters are being changed, a majority of the old and one of the new are needed.

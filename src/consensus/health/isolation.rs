@@ -6,8 +6,8 @@
 //! that flaps: whoever came in the moments between two cuts would wait for the second one to show. Two short silences
 //! in a row count as a cut, also where they were stalls of a process: it costs callers an attempt at another node.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -15,6 +15,7 @@ use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::leadership::{LeaderHeard, hears_a_majority};
 use crate::consensus::types::TypeConfig;
@@ -73,7 +74,7 @@ impl<RT: AsyncRuntime> CutOff<RT> {
     }
 
     fn noticed(&self) -> MutexGuard<'_, Option<Noticed<RT>>> {
-        self.noticed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.noticed.lock()
     }
 
     pub(crate) fn is_held_down(&self) -> bool {

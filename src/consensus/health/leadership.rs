@@ -1,6 +1,5 @@
 //! Who leads, as far as this node knows, and where everybody is.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -8,6 +7,7 @@ use openraft::metrics::{RaftMetrics, RaftServerMetrics};
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant, ServerState};
+use parking_lot::Mutex;
 
 use crate::consensus::api::RetryReason;
 use crate::consensus::types::{Member, TypeConfig};
@@ -116,12 +116,12 @@ impl<RT: AsyncRuntime> Default for LeaderHeard<RT> {
 
 impl<RT: AsyncRuntime> LeaderHeard<RT> {
     pub(crate) fn now(&self, unanswered: Duration) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some((TypeConfig::<RT>::now(), unanswered));
+        *self.0.lock() = Some((TypeConfig::<RT>::now(), unanswered));
     }
 
     /// Each has heard the other: otherwise the leader is of no use to this node's callers.
     pub(crate) fn within(&self, duration: Duration) -> bool {
-        let heard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let heard = self.0.lock();
         heard.is_some_and(|(at, unanswered)| at.elapsed() <= duration && unanswered <= duration)
     }
 }

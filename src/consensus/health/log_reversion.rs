@@ -5,7 +5,8 @@
 //! openraft takes for impossible. A leader that was elected while the follower was away knows nothing, and fills its log up.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::storage::StorageError;
 
@@ -16,12 +17,12 @@ pub(crate) struct MatchIndexes(Mutex<BTreeMap<u64, (u64, Option<u64>)>>);
 impl MatchIndexes {
     /// openraft's heartbeats follow the last entry that the peer has acknowledged.
     pub(crate) fn heartbeat(&self, peer: u64, term: u64, previous: Option<u64>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, (term, previous));
+        self.0.lock().insert(peer, (term, previous));
     }
 
     /// What was acknowledged in another term may have been overwritten since.
     pub(crate) fn of(&self, peer: u64, term: u64) -> Option<u64> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         known.get(&peer).filter(|(of_term, _)| *of_term == term)?.1
     }
 }

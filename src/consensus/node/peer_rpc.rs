@@ -1,7 +1,7 @@
 //! The calls of other nodes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,6 +11,7 @@ use openraft::AsyncRuntime;
 use openraft::errors::RaftError;
 use openraft::raft::StreamAppendError;
 use openraft::type_config::TypeConfigExt;
+use parking_lot::Mutex;
 
 use super::Node;
 use crate::consensus::api::{PeerError, RetryReason, SubmitError};
@@ -67,9 +68,7 @@ where
             if let Ok(request) = &request {
                 told.told(request.vote.leader_id.term, refuses_new_orders);
             }
-            std::future::ready(
-                request.map_err(|error| *found.lock().unwrap_or_else(PoisonError::into_inner) = Some(error)).ok(),
-            )
+            std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
         });
         let (heard, time) = (self.inner.leader_heard.clone(), self.inner.time.clone());
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
@@ -91,7 +90,7 @@ where
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });
-        let end = stream::once(async move { nonsense.lock().unwrap_or_else(PoisonError::into_inner).take() });
+        let end = stream::once(async move { nonsense.lock().take() });
         let end = end.filter_map(|nonsense: Option<WireError>| std::future::ready(nonsense.map(|error| Err(error.into()))));
         results.chain(end).boxed()
     }

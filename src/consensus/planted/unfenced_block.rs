@@ -2,7 +2,8 @@
 //! had stopped, although another leader has issued those numbers since.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::domain::{Outcome, PaymentOutcome, Reply, SeriesCode, StampNumber};
 
@@ -21,7 +22,7 @@ struct Block {
 impl Blocks {
     /// Puts the block's numbers in place of those that the ledger issued.
     pub(crate) fn hand_out(&self, term: u64, mut replies: Vec<Reply>) -> Vec<Reply> {
-        let mut blocks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut blocks = self.0.lock();
         for reply in replies.iter_mut().filter(|reply| !reply.replayed) {
             let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = &mut reply.outcome else { continue };
             let issued = serials.first.get();

@@ -4,8 +4,9 @@
 //! again too soon, has the same work twice and becomes slower: that ends when buyers leave, not before. So the wait follows what answers
 //! take, and doubles while none comes: TCP's rule for a segment that is not acknowledged (RFC 6298, sections 2 and 5.5).
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::limits;
 
@@ -24,7 +25,7 @@ struct Estimate {
 
 impl AnswerTime {
     fn estimate(&self) -> MutexGuard<'_, Estimate> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// How long the next batch waits.

@@ -17,12 +17,13 @@ pub(super) mod raft_target;
 pub(super) mod request;
 pub(super) mod target;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::Select2;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Instant};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::admission::Class;
@@ -69,7 +70,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     fn queue(&self) -> MutexGuard<'_, Queue<RT>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 
     /// Takes its place in line when it is first polled.

@@ -11,11 +11,12 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::{Stream, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use super::first_failure::FirstFailure;
@@ -148,8 +149,7 @@ impl<L: LogStore> RaftLog<L> {
     }
 
     fn tail(&self) -> MutexGuard<'_, Tail> {
-        // Nothing panics while it is held; a poisoned tail would still be whole.
-        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tail.lock()
     }
 
     /// Shared with the ledger's adapter.
@@ -158,7 +158,7 @@ impl<L: LogStore> RaftLog<L> {
     }
 
     fn order(&self) -> MutexGuard<'_, ()> {
-        self.order.lock().unwrap_or_else(PoisonError::into_inner)
+        self.order.lock()
     }
 
     pub(crate) fn first_index(&self) -> u64 {
@@ -404,7 +404,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         let (tail, failure) = (self.tail.clone(), self.failure.clone());
         let done = move |result: Result<(), StorageError>| {
             if result.is_ok() {
-                let mut tail = tail.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut tail = tail.lock();
                 tail.appends_synced = append + 1;
                 tail.evict();
             }
@@ -445,7 +445,7 @@ mod tests {
 
     impl MemoryLog {
         fn records(&self) -> MutexGuard<'_, Vec<LogRecord>> {
-            self.0.lock().expect("no test panics while holding it")
+            self.0.lock()
         }
     }
 

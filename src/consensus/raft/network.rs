@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -25,6 +25,7 @@ use openraft::raft::{
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{AnyError, AsyncRuntime, OptionalSend, StorageError};
+use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
 use crate::consensus::health::cluster_clock::AgreedTime;
@@ -51,7 +52,7 @@ impl<P: Peers> Links<P> {
     }
 
     pub(crate) fn to(&self, node_id: u64, member: &Member) -> P::Link {
-        let mut made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut made = self.made.lock();
         let link = made.entry((node_id, member.peer_address.clone()));
         link.or_insert_with(|| self.peers.link(node_id, &member.peer_address)).clone()
     }
@@ -67,7 +68,7 @@ impl<P: Peers> Links<P> {
                 membership.membership().get_node(&node_id).is_some_and(|member| member.peer_address == address)
             };
             {
-                let mut made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut made = self.made.lock();
                 made.retain(|(node_id, address), _| is_member(*node_id, address));
             }
             if metrics.changed().await.is_err() {

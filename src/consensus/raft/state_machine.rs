@@ -2,7 +2,7 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::Poll;
 
 use futures_util::future::BoxFuture;
@@ -12,6 +12,7 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftSnapshotBuilder, Raf
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft::{AsyncRuntime, EntryPayload, Instant, OptionalSend};
+use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
 use crate::consensus::metrics::Metrics;
@@ -38,7 +39,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
 
     fn publish_applied(&self) {
         let end = applied_end(&self.ledger.meta());
-        self.applied_end.lock().unwrap_or_else(PoisonError::into_inner).send_if_greater(end);
+        self.applied_end.lock().send_if_greater(end);
     }
 
     async fn apply_group(&self, group: Group<RT>) -> io::Result<()> {
@@ -178,7 +179,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftSnapshotBuilder<TypeConfig<RT>> for S
     type SnapshotData = S::Snapshot;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot<S::Snapshot>, io::Error> {
-        let building = self.building.get_mut().unwrap_or_else(PoisonError::into_inner).take();
+        let building = self.building.get_mut().take();
         let building = building.ok_or_else(|| io::Error::other("a snapshot builder builds once"))?;
         let started = TypeConfig::<RT>::now();
         let built = building.await.and_then(to_snapshot::<S>).map_err(|error| self.failure.keep(error))?;

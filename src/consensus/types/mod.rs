@@ -6,12 +6,13 @@ pub(crate) mod wire;
 use std::cmp::Ordering;
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::impls::{InlineBatch, OneshotResponder, leader_id_std};
 use openraft::vote::{RaftLeaderId, leader_id_std::CommittedLeaderId};
 use openraft::{AnyError, AsyncRuntime, OptionalSend, RaftTypeConfig};
+use parking_lot::Mutex;
 
 use crate::domain::Reply;
 use crate::storage::CommandBatch;
@@ -80,7 +81,7 @@ impl Batch {
 
     /// The decoded form. The first caller gets the one that is there, later ones decode anew.
     pub(crate) fn take_decoded(&self) -> Result<CommandBatch, WireError> {
-        let decoded = self.0.decoded.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let decoded = self.0.decoded.lock().take();
         decoded.map_or_else(|| codec::decode_batch(&self.0.encoded), Ok)
     }
 }

@@ -58,11 +58,11 @@ fn render(ledger: Result<LedgerFigures, StorageError>, on_storage_error: OnStora
 #[test]
 fn a_ledger_that_cannot_be_read_is_told_to_the_node() {
     let damaged = StorageError::Corrupt { what: "a series".to_owned(), cause: "bytes".to_owned() };
-    let told = Arc::new(std::sync::Mutex::new(None));
+    let told = Arc::new(parking_lot::Mutex::new(None));
     let tell = told.clone();
-    let rendered = render(Err(damaged.clone()), Arc::new(move |error| *tell.lock().unwrap() = Some(error.clone())));
+    let rendered = render(Err(damaged.clone()), Arc::new(move |error| *tell.lock() = Some(error.clone())));
     assert!(rendered.is_err());
-    assert_eq!(*told.lock().unwrap(), Some(damaged));
+    assert_eq!(*told.lock(), Some(damaged));
 }
 
 /// Lines of a metric with their values, without the name.

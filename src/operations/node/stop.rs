@@ -128,7 +128,8 @@ pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
+
+    use parking_lot::Mutex;
 
     use super::*;
     use crate::consensus::Role;
@@ -151,7 +152,7 @@ mod tests {
 
     impl Leads for Scripted {
         fn status(&self) -> NodeStatus {
-            self.status.lock().unwrap().clone()
+            self.status.lock().clone()
         }
 
         fn hears_a_majority(&self) -> bool {
@@ -159,10 +160,10 @@ mod tests {
         }
 
         async fn transfer_leader(&self, _within: Duration) -> Result<u64, TransferError> {
-            let mut answers = self.answers.lock().unwrap();
+            let mut answers = self.answers.lock();
             let answer = if answers.len() > 1 { answers.remove(0) } else { answers[0].clone() };
             if answer.is_ok() {
-                self.status.lock().unwrap().role = Role::Follower;
+                self.status.lock().role = Role::Follower;
             }
             answer
         }
@@ -202,7 +203,7 @@ mod tests {
         let deadline = in_a_while();
         let node = Scripted::leader(1, &[Err(TransferError::Deadline)]);
         assert!(!hand_over(&node, deadline).await, "alone");
-        node.status.lock().unwrap().role = Role::Follower;
+        node.status.lock().role = Role::Follower;
         assert!(hand_over(&node, deadline).await, "a follower");
         assert!(Instant::now() < deadline);
     }

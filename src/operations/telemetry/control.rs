@@ -2,9 +2,10 @@
 //! ends by itself.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until};
 
 use super::filter::LogFilter;
@@ -115,7 +116,7 @@ impl LogControl {
     }
 
     fn changed(&self) -> MutexGuard<'_, Option<Changed>> {
-        self.inner.changed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.changed.lock()
     }
 }
 
@@ -128,7 +129,7 @@ mod tests {
         let applied = Arc::<Mutex<Vec<String>>>::default();
         let note = applied.clone();
         let control = LogControl::new("info".parse().unwrap(), Arc::default(), move |filter| {
-            note.lock().unwrap().push(filter.to_string());
+            note.lock().push(filter.to_string());
             Ok(())
         });
         (control, applied)
@@ -143,7 +144,7 @@ mod tests {
             tokio::task::yield_now().await;
         }
         assert_eq!(control.state().filter.to_string(), "info");
-        assert_eq!(*applied.lock().unwrap(), ["debug", "info"]);
+        assert_eq!(*applied.lock(), ["debug", "info"]);
     }
 
     #[tokio::test]
@@ -156,7 +157,7 @@ mod tests {
         let state = control.state();
         assert_eq!(state.filter.to_string(), "trace");
         assert!(state.left.is_some_and(|left| left > Duration::from_secs(3_600)), "{state:?}");
-        assert_eq!(*applied.lock().unwrap(), ["debug", "trace"]);
+        assert_eq!(*applied.lock(), ["debug", "trace"]);
     }
 
     #[tokio::test]
@@ -166,6 +167,6 @@ mod tests {
         control.set("debug".parse().unwrap(), Duration::from_secs(3_600)).unwrap();
         control.reset();
         assert_eq!(control.state().left, None);
-        assert_eq!(*applied.lock().unwrap(), ["debug", "info"]);
+        assert_eq!(*applied.lock(), ["debug", "info"]);
     }
 }

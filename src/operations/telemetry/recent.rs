@@ -1,7 +1,8 @@
 //! The newest lines of the log, in memory: a debug bundle takes them along, wherever standard error goes.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::limits::{LOG_LINE_KEPT_BYTES_MAX, LOG_LINES_KEPT_BYTES};
 
@@ -21,7 +22,7 @@ impl RecentLines {
     pub fn keep(&self, line: &[u8]) {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line: Box<[u8]> = line[..line.len().min(LOG_LINE_KEPT_BYTES_MAX)].into();
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.kept.lock();
         kept.bytes += line.len();
         kept.lines.push_back(line);
         while kept.bytes > LOG_LINES_KEPT_BYTES {
@@ -33,7 +34,7 @@ impl RecentLines {
     /// Oldest first, each with its line end.
     #[must_use]
     pub fn text(&self) -> String {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.kept.lock();
         kept.lines.iter().map(|line| String::from_utf8_lossy(line).into_owned() + "\n").collect()
     }
 }

@@ -34,11 +34,12 @@ mod worker;
 
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 pub use list::Page;
@@ -170,7 +171,7 @@ impl LedgerStore for RocksLedger {
     }
 
     fn recent_digests(&self) -> Vec<(u64, StateDigest)> {
-        self.shared.recent.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
+        self.shared.recent.lock().iter().copied().collect()
     }
 
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {

@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::mpsc::Receiver;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{DB, WriteBatch};
 use tokio::sync::oneshot;
@@ -257,12 +258,12 @@ fn follows(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), StorageError
 
 /// Of a ledger that was opened or installed: what came before is not known.
 pub(super) fn remember_only(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
-    recent.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    recent.lock().clear();
     remember_digests(recent, meta.applied.map(|applied| (applied.index, meta.digest)).as_slice());
 }
 
 fn remember_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, digests: &[(u64, StateDigest)]) {
-    let mut recent = recent.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut recent = recent.lock();
     recent.extend(digests);
     let surplus = recent.len().saturating_sub(limits::RECENT_DIGESTS_MAX);
     recent.drain(..surplus);

@@ -5,9 +5,10 @@
 //! go when nobody asks for a while.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
@@ -90,7 +91,7 @@ impl Lists {
     }
 
     fn kept(&self) -> MutexGuard<'_, BTreeMap<Uuid, Kept>> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.kept.lock()
     }
 
     /// The state that the list of `token` reads. `filter`: what this page asks for, as text.

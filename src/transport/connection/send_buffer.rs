@@ -5,9 +5,10 @@
 //! equal share, the one that has gone on least lately. What it had sent is unknown to it, and safe to send again.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use http_body_util::BodyExt;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tonic::body::Body;
 use tonic::codegen::Bytes;
@@ -47,7 +48,7 @@ struct Charged {
 
 impl AllUnread {
     fn make_room(&self) {
-        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.connections.lock();
         let open = || connections.iter().enumerate().filter_map(|(at, unread)| Some((at, unread.upgrade()?)));
         // What the closed ones hold is about to be free.
         if open().map(|(_, unread)| unread.bytes.load(Relaxed)).sum::<usize>() <= limits::UNREAD_BYTES_MAX {
@@ -66,7 +67,7 @@ impl Unread {
     pub(crate) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
         let went_on_at = all.ended.load(Relaxed).into();
         let unread = Arc::new(Self { all: all.clone(), bytes: 0.into(), went_on_at, too_much: Notify::new() });
-        let mut connections = all.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = all.connections.lock();
         connections.retain(|other| other.strong_count() > 0);
         connections.push(Arc::downgrade(&unread));
         unread

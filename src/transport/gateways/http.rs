@@ -286,14 +286,14 @@ mod tests {
     #[derive(Clone, Default)]
     struct Taker {
         /// The time that each submission was allowed.
-        timeouts: Arc<std::sync::Mutex<Vec<Duration>>>,
+        timeouts: Arc<parking_lot::Mutex<Vec<Duration>>>,
     }
 
     impl LedgerNode for Taker {
         type View = <ClusterNode as LedgerNode>::View;
 
         async fn submit(&self, _: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
-            self.timeouts.lock().unwrap().push(within);
+            self.timeouts.lock().push(within);
             Ok(Submitted { term: 1, replies: Vec::new() })
         }
 
@@ -353,7 +353,7 @@ mod tests {
         let node = Taker::default();
         let (address, _edge, _port) = serve(node.clone(), Arc::default()).await;
         answer(&address, &notice()).await;
-        let timeouts = node.timeouts.lock().unwrap();
+        let timeouts = node.timeouts.lock();
         assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_ANSWER_WITHIN), "{timeouts:?}");
     }
 

@@ -7,8 +7,10 @@
 pub mod read_pool;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use parking_lot::RwLock;
 
 use crate::consensus::admission::Class;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
@@ -262,7 +264,7 @@ impl<N: LedgerNode> Edge<N> {
 
     /// Of this series or, if this node has not met it, of the first that it has met: all have one key. None if it has met none.
     fn known_key_check(&self, series: Option<SeriesCode>) -> Option<(SeriesCode, KeyCheck)> {
-        let known = self.inner.key_checks.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.inner.key_checks.read();
         let met = series.and_then(|series| known.get_key_value(&series)).or_else(|| known.first_key_value());
         met.map(|(series, key_check)| (*series, *key_check))
     }
@@ -272,14 +274,14 @@ impl<N: LedgerNode> Edge<N> {
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
     pub(super) fn learn(&self, series: &Series) -> Result<(), Failure> {
-        self.inner.key_checks.write().unwrap_or_else(PoisonError::into_inner).insert(series.code, series.key_check);
+        self.inner.key_checks.write().insert(series.code, series.key_check);
         self.same_key(series.code, series.key_check)
     }
 
     /// The series, as far as this node has met them, that were opened with another key than its own.
     #[must_use]
     pub fn series_of_other_keys(&self) -> Vec<SeriesCode> {
-        let key_checks = self.inner.key_checks.read().unwrap_or_else(PoisonError::into_inner);
+        let key_checks = self.inner.key_checks.read();
         let mut others: Vec<_> =
             key_checks.iter().filter(|(_, key)| **key != self.inner.key_check).map(|(code, _)| *code).collect();
         others.sort_unstable();

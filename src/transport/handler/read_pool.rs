@@ -6,9 +6,10 @@
 //! 512) does not give.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
 use crate::limits;
@@ -86,7 +87,7 @@ impl ReadThreads {
 fn work(waiting: &Mutex<Receiver<Job>>) {
     loop {
         // The lock is held while waiting: one thread waits for work, the others for their turn to wait.
-        let job = waiting.lock().unwrap_or_else(PoisonError::into_inner).recv();
+        let job = waiting.lock().recv();
         let Ok(job) = job else { return };
         // The panic is on standard error, and its caller sees that no answer comes; the thread goes on for the others.
         let _ = catch_unwind(AssertUnwindSafe(job));
@@ -117,7 +118,7 @@ mod tests {
         // As many as there are threads, and asked for first.
         let pages = (0..limits::READ_THREADS).map(|_| {
             let held = held.clone();
-            threads.run_page(move || held.lock().unwrap().recv().is_err())
+            threads.run_page(move || held.lock().recv().is_err())
         });
         let others = async {
             let read = tokio::time::timeout(Duration::from_secs(20), threads.run(|| 7)).await;

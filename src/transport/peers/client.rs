@@ -9,13 +9,14 @@
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
 use hyper_util::client::legacy::connect::HttpConnector;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, ConnectError, Request, Response, Status, Streaming};
@@ -223,14 +224,14 @@ impl Stream for Timed {
         let next = ready!(self.requests.poll_next_unpin(context));
         if let Some(request) = &next {
             let sent = Sent { at: Instant::now(), has_entries: !request.entries.is_empty() };
-            self.due.lock().unwrap_or_else(PoisonError::into_inner).push_back(sent);
+            self.due.lock().push_back(sent);
         }
         Poll::Ready(next)
     }
 }
 
 fn oldest(due: &Due) -> Option<Instant> {
-    due.lock().unwrap_or_else(PoisonError::into_inner).front().map(|sent| sent.at)
+    due.lock().front().map(|sent| sent.at)
 }
 
 impl PeerLink for GrpcPeerLink {
@@ -283,12 +284,12 @@ impl PeerLink for GrpcPeerLink {
         let unread = Arc::new(Mutex::new(None));
         let found = unread.clone();
         let chunks = snapshot.chunks().scan((), move |(), chunk| {
-            let chunk = chunk.map_err(|error| *found.lock().unwrap_or_else(PoisonError::into_inner) = Some(error)).ok();
+            let chunk = chunk.map_err(|error| *found.lock() = Some(error)).ok();
             std::future::ready(chunk.map(|chunk| SnapshotRequest { part: Some(Part::Chunk(chunk)) }))
         });
         let parts = stream::iter([SnapshotRequest { part: Some(Part::Header(header)) }]).chain(chunks);
         let sent = tokio::time::timeout(within, client.install_snapshot(self.signed(parts))).await;
-        if let Some(error) = unread.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(error) = unread.lock().take() {
             return Err(error.into());
         }
         Ok(self.calls.count(match sent {
@@ -330,7 +331,7 @@ async fn next_answer(
         let until = oldest(due).unwrap_or_else(Instant::now) + within;
         match tokio::time::timeout_at(until, answers.message()).await {
             Ok(Ok(answer)) => {
-                let sent = due.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
+                let sent = due.lock().pop_front();
                 let is_synced =
                     matches!(&answer, Some(answer) if matches!(answer.result, Some(append_response::Result::Matched(_))));
                 if let Some(sent) = sent.filter(|sent| is_synced && sent.has_entries) {

@@ -1,8 +1,9 @@
 //! Who this node is to its peers, and who they must be to it.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tonic::Status;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
@@ -196,7 +197,7 @@ impl ClusterIdentity {
     }
 
     fn log(&self, failure: &Failure) {
-        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.logged.lock();
         if *logged != failure.message {
             logged.clone_from(&failure.message);
             tracing::warn!(event = "peer_refused", "{}", failure.message);

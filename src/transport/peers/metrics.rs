@@ -1,7 +1,9 @@
 //! How calls to other nodes end, and how long each takes to have entries on its disk.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::consensus::LinkError;
 use crate::counters::{Counter, Latencies};
@@ -13,7 +15,7 @@ pub struct PeerFigures(Mutex<BTreeMap<u64, Arc<PeerCalls>>>);
 impl PeerFigures {
     #[must_use]
     pub fn of(&self, node_id: u64) -> Arc<PeerCalls> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(node_id).or_default().clone()
+        self.0.lock().entry(node_id).or_default().clone()
     }
 }
 

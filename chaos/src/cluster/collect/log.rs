@@ -3,9 +3,10 @@
 //! While the run lasts it is read from whichever node answers, before it is purged. At the end every node is asked for all that it
 //! still holds: the judge finds an index twice in the file, and the entries must be the same.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use anyhow::{Context, bail};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tonic::Code;
 
@@ -27,7 +28,7 @@ impl LogFile {
     }
 
     fn add(&self, entry: &ExportLogResponse) -> Result<(), ReadError> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).write(entry).map_err(ReadError::File)
+        self.0.lock().write(entry).map_err(ReadError::File)
     }
 
     /// All that one node has not purged.
@@ -43,7 +44,7 @@ impl LogFile {
 
     fn finish(self) -> anyhow::Result<()> {
         let writer = Arc::into_inner(self.0).context("somebody may still add to it")?;
-        Ok(writer.into_inner().unwrap_or_else(PoisonError::into_inner).finish()?)
+        Ok(writer.into_inner().finish()?)
     }
 }
 

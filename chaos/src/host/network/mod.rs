@@ -25,9 +25,9 @@ mod tun;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context;
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use crate::host::undo::{Journal, Undo, name_of};
@@ -135,7 +135,7 @@ impl Network {
     pub fn set(&self, directions: impl IntoIterator<Item = Direction>, passage: Passage) -> anyhow::Result<()> {
         let directions: Vec<Direction> = directions.into_iter().collect();
         self.medium.set(&directions, passage)?;
-        let mut passages = self.passages.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut passages = self.passages.lock();
         passages.extend(directions.into_iter().map(|direction| (direction, passage)));
         Ok(())
     }
@@ -143,7 +143,7 @@ impl Network {
     /// What passes now, as it was last set.
     #[must_use]
     pub fn passages(&self) -> BTreeMap<Direction, Passage> {
-        let set = self.passages.lock().unwrap_or_else(PoisonError::into_inner);
+        let set = self.passages.lock();
         self.directions.iter().map(|direction| (*direction, set.get(direction).copied().unwrap_or_default())).collect()
     }
 

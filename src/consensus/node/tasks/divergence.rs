@@ -11,12 +11,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::join_all;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::disk_stall::furthest_other;
 use crate::consensus::node::Node;
@@ -40,7 +40,7 @@ struct Found {
 
 impl Ledgers {
     fn lock(&self) -> MutexGuard<'_, Found> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// The log index as of which that member was first seen to hold another ledger than most voters, if it does.

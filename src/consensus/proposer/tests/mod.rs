@@ -4,7 +4,7 @@ mod ordering;
 mod retries;
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -14,6 +14,7 @@ use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft_rt_sim::{SimJoinHandle, SimRuntime};
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::Proposer;
@@ -83,7 +84,7 @@ impl Scripted {
     async fn attempt(&self, commands: &[Command], forwarded_within: Option<Duration>) -> Attempt {
         self.batches.send(Told { commands: commands.to_vec(), forwarded_within }).expect("the test listens");
         self.let_go.acquire().await.expect("never closed").forget();
-        match self.ends.lock().expect("no test panics here").pop_front() {
+        match self.ends.lock().pop_front() {
             Some(End::Done(outcome)) => {
                 let reply = Reply { place: Place { log_index: 1, offset: 0 }, replayed: false, outcome };
                 Attempt::Done { term: 1, replies: vec![reply; commands.len()] }
