@@ -1,31 +1,80 @@
-//! The deliberate defects that show that drills and simulation find defects (chaos/README.md, "Who judges the judge").
+//! Planted bugs: deliberate defects that the drill and the simulation must find.
 //!
-//! One build, feature `planted-bugs`, has all of them; [`VARIABLE`] in its environment picks the one that a process has. In any
-//! other build [`is`] is false for the compiler too, and nothing of them is left.
+//! A build with the feature `planted-bugs` contains all of them, and the environment variable
+//! [`VARIABLE`] activates one by its number. In any other build [`Bug::is_active`] is always
+//! false, so the compiler removes them. See `docs/drills/validation.md`.
 
-/// Of the environment: a bug's number, [`FIRST`] to [`LAST`]. Without it the build is sound.
+/// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
-pub const FIRST: u8 = 1;
-pub const LAST: u8 = 16;
+pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
+pub const LAST: u8 = Bug::LeadWithStalledDisk as u8;
 
-/// Whether this process has the bug of that number.
+/// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Bug {
+    /// Responds to a write before it is committed.
+    RespondBeforeCommit = 1,
+    /// Loses the serial counters when it installs a snapshot.
+    SnapshotOmitsSerialCounter = 2,
+    /// Forgets the recorded payments on restart.
+    ForgetPaymentsOnRestart = 3,
+    /// Decides refunds from local state, outside the log.
+    RefundOutsideLog = 4,
+    /// Does not fsync appended log entries.
+    SkipLogFsync = 5,
+    /// Keeps the vote in memory only.
+    SkipVoteFsync = 6,
+    /// Serves linearizable reads without confirming its leadership.
+    DeposedLeaderReads = 7,
+    /// Allocates serials from a block that no term fences.
+    UnfencedSerialBlock = 8,
+    /// Reads the node's own clock while it applies a payment.
+    LocalClockInApply = 9,
+    /// Writes changes and the applied index in separate batches.
+    AppliedIndexWrittenSeparately = 10,
+    /// Reports an unknown outcome as a rejection without effect.
+    TimeoutAsRejection = 11,
+    /// Acknowledges a webhook notification before its payment is committed.
+    AcknowledgeWebhookBeforeCommit = 12,
+    /// Takes the ledger time from the leader's clock, not from a quorum of clocks.
+    TrustLeaderClock = 13,
+    /// Purges the log before the snapshot is durable.
+    PurgeBeforeSnapshotDurable = 14,
+    /// Reads the ledger without verifying checksums.
+    SkipReadChecksums = 15,
+    /// Keeps its leadership while its disk stalls.
+    LeadWithStalledDisk = 16,
+}
+
+impl Bug {
+    /// Returns whether this process has the bug.
+    #[inline]
+    #[must_use]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// Returns whether this process has the bug with that number.
 #[cfg(feature = "planted-bugs")]
 #[must_use]
 pub fn is(number: u8) -> bool {
     chosen() == Some(number)
 }
 
-/// Whether this process has the bug of that number.
+/// Returns whether this process has the bug with that number.
 #[cfg(not(feature = "planted-bugs"))]
 #[must_use]
 pub const fn is(_number: u8) -> bool {
     false
 }
 
-/// The bug that this process has. It is read once, so that it is the same as long as the process lives.
+/// Returns the number of the active bug. The variable is read once per process.
 ///
 /// # Panics
-/// The variable is no bug's number: a build that were sound by mistake would be taken for a bug that nobody finds.
+/// The variable holds no bug's number. A typing error would otherwise give a bug-free node, which
+/// looks like a bug that the drill cannot find.
 #[cfg(feature = "planted-bugs")]
 #[must_use]
 pub fn chosen() -> Option<u8> {
@@ -37,7 +86,7 @@ pub fn chosen() -> Option<u8> {
     })
 }
 
-/// The bug that this process has.
+/// Returns the number of the active bug.
 #[cfg(not(feature = "planted-bugs"))]
 #[must_use]
 pub const fn chosen() -> Option<u8> {

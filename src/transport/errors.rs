@@ -17,7 +17,7 @@ use crate::consensus::{
 };
 use crate::domain::Refusal;
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 use crate::proto::v1;
 use crate::storage::cluster::ClusterRefusal;
 
@@ -71,7 +71,7 @@ macro_rules! reasons {
             pub fn effect(self) -> Effect {
                 let effect = match self { $( Self::$reason => Effect::$effect, )* };
                 // Planted bug 11: an unknown outcome is told as a refusal.
-                if planted::is(11) && effect == Effect::Unknown { Effect::None } else { effect }
+                if Bug::TimeoutAsRejection.is_active() && effect == Effect::Unknown { Effect::None } else { effect }
             }
         }
     };

@@ -5,24 +5,15 @@ mod harness;
 mod support;
 
 mod alerts;
-mod audit;
-mod clerk;
-#[cfg(all(target_os = "linux", feature = "drill-controls"))]
-mod clock;
-mod commands;
+mod cli;
 #[cfg(target_os = "linux")]
 mod containers;
-mod damage;
-mod digests;
-#[cfg(target_os = "linux")]
-mod disk_floor;
+mod failures;
 mod lifecycle;
-mod looking_inside;
 mod membership;
-mod notices;
 mod rejoin;
 mod september_2024;
 mod start;
 mod supervised;
 mod unsent;
-mod wrong_disks;
+mod webhooks;

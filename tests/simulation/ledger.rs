@@ -380,14 +380,14 @@ mod twins {
     use std::sync::Arc;
 
     use stampede::domain::{Change, MemoryLedger, Series};
-    use stampede::planted;
+    use stampede::planted::Bug;
     use stampede::storage::LedgerMeta;
 
     use super::SimSnapshot;
 
     /// Bug 14: a snapshot that is built is not on the disk yet, and the log is purged up to it.
     pub(super) fn snapshots_are_durable() -> bool {
-        !planted::is(14)
+        !Bug::PurgeBeforeSnapshotDurable.is_active()
     }
 
     fn altered(ledger: &mut SimSnapshot, alter: impl FnMut(Change) -> Option<Change>) {
@@ -400,13 +400,13 @@ mod twins {
     /// Bug 3: a restart forgets the payments. Bug 10: the applied position is written with the next apply; `before` is what
     /// the ledger knew of itself one apply earlier. Bug 15: what the disk turned over meanwhile is taken for what was written.
     pub(super) fn on_restart(survivor: &mut SimSnapshot, before: LedgerMeta) {
-        if planted::is(3) {
+        if Bug::ForgetPaymentsOnRestart.is_active() {
             altered(survivor, |change| (!matches!(change, Change::Payment(_))).then_some(change));
         }
-        if planted::is(10) {
+        if Bug::AppliedIndexWrittenSeparately.is_active() {
             survivor.meta = before;
         }
-        if planted::is(15) {
+        if Bug::SkipReadChecksums.is_active() {
             altered(survivor, |change| match change {
                 Change::Series(series) => Some(Change::Series(Series { reserved: series.reserved ^ 0x55, ..series })),
                 other => Some(other),
@@ -416,7 +416,7 @@ mod twins {
 
     /// Bug 2: what was installed starts to count its serials anew.
     pub(super) fn installed(mut snapshot: SimSnapshot) -> SimSnapshot {
-        if planted::is(2) {
+        if Bug::SnapshotOmitsSerialCounter.is_active() {
             altered(&mut snapshot, |change| match change {
                 Change::Series(series) => Some(Change::Series(Series { issued: 0, voided: 0, ..series })),
                 other => Some(other),

@@ -53,6 +53,7 @@ pub fn check_all(
     merged.into_iter().map(Finding::conclude).collect()
 }
 
+#[expect(unused_qualifications, reason = "the short names are the released aliases")]
 fn of_run(
     evidence: &Evidence,
     replay: &Replay,

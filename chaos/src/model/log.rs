@@ -6,7 +6,7 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{DelimitedReader, OrderId, PaymentName, Place, Request, SeriesCode, order_id, series_code, wire};
+use crate::history::{DelimitedReader, PaymentName, Place, Request, order_id, series_code, wire};
 use crate::proto::admin::logged_command::Command;
 use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported};
 

@@ -235,7 +235,7 @@ mod tests {
             tokio::task::yield_now().await;
         }
         market.provider.give_up().await;
-        assert_eq!(market.left_unknown.lock().unwrap().len(), 1, "it is asked about after the heal");
+        assert_eq!(market.left_unknown.lock().len(), 1, "it is asked about after the heal");
         drop(silent);
         let Recorded { invokes, provider, .. } = recorded.read(market).await;
         let due_ns = provider[0].at_ns + 7_000_000;

@@ -27,7 +27,7 @@ use crate::consensus::api::Clock;
 use crate::consensus::types::TypeConfig;
 use crate::domain::LedgerTime;
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 
 pub(crate) struct AgreedTime<RT: AsyncRuntime> {
     own: Clock,
@@ -75,7 +75,7 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
     }
 
     pub(crate) fn now(&self) -> LedgerTime {
-        if planted::is(13) {
+        if Bug::TrustLeaderClock.is_active() {
             return LedgerTime(self.own_ms());
         }
         let (clocks, voters) = self.clocks();

@@ -41,7 +41,7 @@ use super::read_index::Reads;
 use super::types::TypeConfig;
 use crate::domain::Command;
 use crate::limits;
-use crate::planted;
+use crate::planted::{self, Bug};
 use crate::storage::{LedgerMeta, LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tasks::divergence::{self, Ledgers};
 use tasks::{disk_floor, disk_stall, expiry};
@@ -207,7 +207,7 @@ where
         let stopped = || self.inner.stopped.clone();
         drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
-        if !planted::is(16) {
+        if !Bug::LeadWithStalledDisk.is_active() {
             let disk_watch = disk_stall::run(raft.clone(), log.clone(), ledger.clone(), metrics.clone(), stopped());
             drop(TypeConfig::<RT>::spawn(disk_watch));
         }
@@ -267,7 +267,7 @@ where
         }
         let called_at = TypeConfig::<RT>::now();
         #[cfg(feature = "planted-bugs")]
-        let refunds = planted::is(4).then(|| local_refund::due_here(&self.inner.ledger.view(), &commands));
+        let refunds = Bug::RefundOutsideLog.is_active().then(|| local_refund::due_here(&self.inner.ledger.view(), &commands));
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;
         #[cfg(feature = "planted-bugs")]
         let submitted = local_refund::told_in(submitted, refunds.unwrap_or_default());

@@ -25,7 +25,7 @@ use crate::consensus::types::codec;
 use crate::consensus::types::{Batch, TypeConfig};
 use crate::domain::{Command, LedgerTime};
 #[cfg(feature = "planted-bugs")]
-use crate::planted;
+use crate::planted::Bug;
 use crate::proto::raft::{ProposeRequest, ProposeResponse, propose_response};
 use crate::storage::codec::command_to_proto;
 use crate::storage::{CommandBatch, LedgerStore};
@@ -62,7 +62,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
 
     async fn propose(&self, term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, Returned) {
         #[cfg(feature = "planted-bugs")]
-        let early = planted::is(1).then(|| early_reply::before_commit(&self.ledger, self.stamp(), &commands));
+        let early =
+            Bug::RespondBeforeCommit.is_active().then(|| early_reply::before_commit(&self.ledger, self.stamp(), &commands));
         let batch = Batch::of(CommandBatch::new(self.stamp(), commands));
         let (responder, outcome) = OneshotResponder::new_pair();
         if let Err(fatal) = self.raft.client_write_ff(batch.clone(), Some(responder)).await {
@@ -79,7 +80,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
             Select2::First(Ok(Ok(written))) => {
                 let (term, replies) = (written.log_id.leader_id.term, written.data);
                 #[cfg(feature = "planted-bugs")]
-                let replies = if planted::is(8) { self.blocks.hand_out(term, replies) } else { replies };
+                let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.hand_out(term, replies) } else { replies };
                 return (Attempt::Done { term, replies }, None);
             }
             Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Attempt::NotDone(RetryReason::NoLeader),

@@ -27,7 +27,7 @@ pub(super) fn decide<V: LedgerView>(
     }
     // Planted bug 9: each node's own clock decides.
     #[cfg(feature = "planted-bugs")]
-    let now = if crate::planted::is(9) { crate::clock::unix_ms() } else { step.now.0 };
+    let now = if crate::planted::Bug::LocalClockInApply.is_active() { crate::clock::unix_ms() } else { step.now.0 };
     #[cfg(feature = "planted-bugs")]
     let step = Step { now: crate::domain::LedgerTime(now), ..step };
 

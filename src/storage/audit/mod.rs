@@ -94,6 +94,7 @@ impl Chain {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::domain::LedgerTime;
     use crate::storage::codec::encode_audit_record;
 
     fn blank(index: u64, previous: AuditName) -> Vec<u8> {

@@ -4,14 +4,14 @@ use rocksdb::{DB, WriteBatch};
 
 use super::view;
 use crate::domain::Series;
-use crate::planted;
+use crate::planted::Bug;
 use crate::storage::codec::encode_series;
 use crate::storage::files::rocks;
 use crate::storage::{StorageError, keys};
 
 /// Planted bug 2: what was installed starts to count its serials anew.
 pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
-    if !planted::is(2) {
+    if !Bug::SnapshotOmitsSerialCounter.is_active() {
         return Ok(());
     }
     for series in view::all_series(db)? {
@@ -23,7 +23,7 @@ pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
 
 /// Planted bug 3: a restart forgets the payments.
 pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
-    if !planted::is(3) {
+    if !Bug::ForgetPaymentsOnRestart.is_active() {
         return Ok(());
     }
     let mut batch = WriteBatch::default();

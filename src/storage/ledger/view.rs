@@ -11,7 +11,7 @@ use crate::domain::{
     DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentName, Place, Policy, Refund, Series, SeriesCode,
     StampNumber, Stamping, Totals,
 };
-use crate::planted;
+use crate::planted::Bug;
 use crate::storage::codec::{
     corrupt, decode_meta, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
     decode_totals,
@@ -287,7 +287,7 @@ pub(super) fn refunds_due(
     {
         let record = source.find(key)?.map(|bytes| decode_refund(&bytes)).transpose()?;
         // Planted bug 3: a forgotten payment is owed back twice, and the node is not to notice before the drill does.
-        let due = record.filter(|refund| refund.settled.is_none() || planted::is(3));
+        let due = record.filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
         found.push(due.ok_or_else(|| corrupt("index of refunds due", "names a refund that is not due"))?);
         cursor.next();
     }
@@ -368,7 +368,7 @@ pub(super) fn holder(source: &impl Source, series: SeriesCode, number: StampNumb
 /// Every block that is read is held to its checksum.
 fn reading() -> ReadOptions {
     let mut options = ReadOptions::default();
-    options.set_verify_checksums(!planted::is(15));
+    options.set_verify_checksums(!Bug::SkipReadChecksums.is_active());
     options
 }
 

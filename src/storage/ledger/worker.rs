@@ -26,7 +26,7 @@ use crate::domain::{
     Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 use crate::storage::apply::apply_entry;
 use crate::storage::codec::encode_meta;
 use crate::storage::files::{remove_dir, rocks};
@@ -148,7 +148,7 @@ impl Worker {
             replies.push(applied.replies);
         }
         // Planted bug 10: the applied position is written with the next apply.
-        batch.put(keys::META, encode_meta(if planted::is(10) { &self.meta } else { &meta }));
+        batch.put(keys::META, encode_meta(if Bug::AppliedIndexWrittenSeparately.is_active() { &self.meta } else { &meta }));
         crash_point::reach("ledger.apply.before_write");
         self.generation.write(batch).map_err(rocks("write the ledger"))?;
         self.meta = meta;

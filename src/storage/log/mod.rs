@@ -44,7 +44,7 @@ use super::{
 };
 use crate::counters::Histogram;
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
 use sweeper::Sweeper;
 
@@ -215,7 +215,9 @@ impl Writer {
                 match (&result, &queued.write) {
                     (Ok(()), LogWrite::Append(_)) => self.times.persist_us.record_us(queued.queued_at.elapsed()),
                     // A sweep would write out the vote that this bug keeps in memory.
-                    (Ok(()), LogWrite::Purge { through }) if !planted::is(6) => self.sweeper.purged(through.index),
+                    (Ok(()), LogWrite::Purge { through }) if !Bug::SkipVoteFsync.is_active() => {
+                        self.sweeper.purged(through.index)
+                    }
                     _ => {}
                 }
                 (queued.done)(result.clone());
@@ -234,7 +236,7 @@ impl Writer {
         let purges = has(|write| matches!(write, LogWrite::Purge { .. }));
         let mut durably = WriteOptions::default();
         let syncs = has(|write| !matches!(write, LogWrite::SaveCommitted(_)));
-        durably.set_sync(syncs && !(planted::is(5) && appends));
+        durably.set_sync(syncs && !(Bug::SkipLogFsync.is_active() && appends));
         if appends {
             crash_point::reach("log.append.before_write");
         }
@@ -283,7 +285,7 @@ impl Writer {
                 // Past the last record after an installed snapshot.
                 self.next = self.next.max(through.index + 1);
             }
-            LogWrite::SaveVote(vote) if planted::is(6) => {
+            LogWrite::SaveVote(vote) if Bug::SkipVoteFsync.is_active() => {
                 let mut in_memory = WriteOptions::default();
                 in_memory.disable_wal(true);
                 self.db.put_opt(keys::LOG_VOTE, vote.encode_to_vec(), &in_memory).map_err(rocks("write the log"))?;

@@ -52,7 +52,7 @@ use crate::consensus::Consistency;
 use crate::consensus::admission::Class;
 use crate::domain::{self, Command, LedgerView};
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::Kind;
 use crate::transport::errors::{Effect, Failure, Reason};
 use crate::transport::handler::Edge;
@@ -203,7 +203,7 @@ impl<N: LedgerNode> Port<N> {
         let Some(_under_way) = self.edge.room().enter(Kind::Notice) else { return self.turned_away() };
         let within = deadline.saturating_duration_since(Instant::now());
         let committed = self.commit(command, within);
-        if planted::is(12) {
+        if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
             // 2xx before the commit. (Who stops waiting does not stop the proposal.)
             let unawaited = timeout_at(Instant::now(), committed).await;
             return unawaited.unwrap_or_else(|_| Answer::new(Outcome::Recorded, None));

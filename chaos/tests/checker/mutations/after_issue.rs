@@ -85,7 +85,7 @@ fn v2_a_voided_serial_that_is_sold_again() {
 
 /// First number of an order's serials, from a scan.
 fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
-    let text = stampede_chaos::model::order_text(wanted);
+    let text = order_text(wanted);
     let found = run.scans[&1].iter().find_map(|item| match &item.item {
         Some(Item::Order(order)) if order.order_id == text => order.serials.as_ref().map(|serials| serials.first_number),
         _ => None,
@@ -224,7 +224,7 @@ fn v5_a_void_that_was_answered_and_that_the_ledger_has_forgotten() {
     flags(&["V5"], |run| {
         let op = answer(run, 5, is_void).op;
         let Request::VoidOrder { order } = request_of(run, op) else { unreachable!() };
-        let id = stampede_chaos::model::order_text(order);
+        let id = order_text(order);
         in_scans(run, |items| {
             items.retain(|item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.order_id == id));
             for item in items {

@@ -387,7 +387,7 @@ fn v12_an_unknown_that_was_not_there_and_came_all_the_same() {
         let (op, at_ns) = unknown_order(run);
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 1_000_000_000);
         let place = v1::PlaceOrderRequest {
-            order_id: stampede_chaos::model::order_text([7; 16]),
+            order_id: order_text([7; 16]),
             account_id: "buyer".into(),
             series_code: "A24".into(),
             quantity: 1,

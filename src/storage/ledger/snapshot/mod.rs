@@ -29,7 +29,7 @@ use prost::Message;
 pub use transfer::SnapshotReceiver;
 
 use crate::limits;
-use crate::planted;
+use crate::planted::Bug;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
 use crate::storage::files::{create_dir, io, names_in, off_the_workers, read_file, remove_dir, replace_file, sync_dir};
@@ -283,7 +283,7 @@ impl Snapshots {
 
 fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
     // Planted bug 14. It is the one file of a snapshot that RocksDB does not sync by itself.
-    if planted::is(14) {
+    if Bug::PurgeBeforeSnapshotDurable.is_active() {
         return fs::write(dir.join(MANIFEST), manifest.encode_to_vec()).map_err(io("write a file"));
     }
     replace_file(dir, MANIFEST, &manifest.encode_to_vec(), || ())

@@ -29,7 +29,7 @@ struct Shim {
 impl Shim {
     fn make() -> Self {
         let shim = Self { folder: tempfile::tempdir().unwrap() };
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/clock_shim.c");
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/failures/clock_shim.c");
         // There is one: rustc links with it.
         let compiled =
             Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(shim.library()).arg(source).arg("-ldl").output();

@@ -1,0 +1,6 @@
+//! The command line against running nodes.
+
+mod audit;
+mod clerk;
+mod commands;
+mod diagnostics;

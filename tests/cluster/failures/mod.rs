@@ -1,0 +1,9 @@
+//! Nodes that meet corruption, divergence, full or wrong disks, and wrong clocks.
+
+#[cfg(all(target_os = "linux", feature = "drill-controls"))]
+mod clock;
+mod corruption;
+#[cfg(target_os = "linux")]
+mod disk_floor;
+mod divergence;
+mod wrong_disks;
