@@ -1,26 +1,55 @@
-//! Counters, gauges and histograms that any layer may keep and operations reads. Plain atomics.
+//! Counters, gauges and histograms that any layer may record and `operations::metrics` exports.
+//!
+//! Values are recorded through handles of the `metrics` facade. A handle is write-only, so each
+//! type here pairs one with the storage behind it, from which the exporter and the tests read.
+//! The handles belong to their node and not to a global recorder, so nodes in one process stay apart.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use parking_lot::Mutex;
+
 use crate::limits;
 
-#[derive(Debug, Default)]
-pub struct Counter(AtomicU64);
+#[derive(Debug)]
+pub struct Counter {
+    handle: metrics::Counter,
+    value: Arc<AtomicU64>,
+}
+
+impl Default for Counter {
+    fn default() -> Self {
+        let value = Arc::<AtomicU64>::default();
+        Self { handle: metrics::Counter::from_arc(value.clone()), value }
+    }
+}
 
 impl Counter {
     pub(crate) fn add(&self, count: usize) {
-        self.0.fetch_add(count as u64, Relaxed);
+        self.handle.increment(count as u64);
     }
 
     #[must_use]
     pub fn get(&self) -> u64 {
-        self.0.load(Relaxed)
+        self.value.load(Relaxed)
     }
 }
 
-#[derive(Debug, Default)]
-pub struct Gauge(AtomicU64);
+/// Gauge of whole numbers, exact up to 2^53.
+#[derive(Debug)]
+pub struct Gauge {
+    handle: metrics::Gauge,
+    /// The bits of an `f64`, as the facade stores a gauge.
+    bits: Arc<AtomicU64>,
+}
+
+impl Default for Gauge {
+    fn default() -> Self {
+        let bits = Arc::<AtomicU64>::default();
+        Self { handle: metrics::Gauge::from_arc(bits.clone()), bits }
+    }
+}
 
 impl Gauge {
     pub(crate) fn set(&self, value: usize) {
@@ -28,86 +57,97 @@ impl Gauge {
     }
 
     pub(crate) fn set_u64(&self, value: u64) {
-        self.0.store(value, Relaxed);
+        self.handle.set(value as f64);
     }
 
     #[must_use]
     pub fn get(&self) -> u64 {
-        self.0.load(Relaxed)
+        whole(f64::from_bits(self.bits.load(Relaxed)))
     }
 }
 
-/// Buckets of powers of two: bucket `i` counts values of at most 2^i, the last one everything above.
+/// Histogram of whole numbers. By default its upper bounds are the powers of two.
 #[derive(Debug)]
 pub struct Histogram {
-    buckets: [AtomicU64; limits::HISTOGRAM_BUCKETS],
-    sum: AtomicU64,
+    handle: metrics::Histogram,
+    buckets: Arc<Buckets>,
+}
+
+#[derive(Debug)]
+struct Buckets(Mutex<metrics_util::storage::Histogram>);
+
+impl metrics::HistogramFn for Buckets {
+    fn record(&self, value: f64) {
+        self.0.lock().record(value);
+    }
 }
 
 impl Default for Histogram {
     fn default() -> Self {
-        Self { buckets: std::array::from_fn(|_| AtomicU64::new(0)), sum: AtomicU64::new(0) }
+        Self::with_bounds((0..limits::HISTOGRAM_BUCKETS - 1).map(|power| 1 << power))
     }
 }
 
 impl Histogram {
+    /// Adds a last bucket for everything above `bounds`.
+    fn with_bounds(bounds: impl IntoIterator<Item = u64>) -> Self {
+        let bounds: Vec<f64> = bounds.into_iter().map(|bound| bound as f64).chain([f64::INFINITY]).collect();
+        let storage = metrics_util::storage::Histogram::new(&bounds).expect("there is at least one bound");
+        let buckets = Arc::new(Buckets(Mutex::new(storage)));
+        Self { handle: metrics::Histogram::from_arc(buckets.clone()), buckets }
+    }
+
     pub(crate) fn record(&self, value: u64) {
-        let bits = u64::BITS - value.saturating_sub(1).leading_zeros();
-        let bucket = (bits as usize).min(limits::HISTOGRAM_BUCKETS - 1);
-        self.buckets[bucket].fetch_add(1, Relaxed);
-        self.sum.fetch_add(value, Relaxed);
+        self.handle.record(value as f64);
     }
 
     pub(crate) fn record_us(&self, duration: Duration) {
-        self.record(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX));
+        self.handle.record(duration.as_micros() as f64);
     }
 
-    /// Upper bound (of the last: `u64::MAX`) and count of each bucket, not cumulative.
+    /// Returns each bucket's upper bound (`u64::MAX` for the last) and its own count, not cumulative.
     pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
-        self.buckets.iter().enumerate().map(|(i, count)| {
-            let bound = if i + 1 == limits::HISTOGRAM_BUCKETS { u64::MAX } else { 1 << i };
-            (bound, count.load(Relaxed))
-        })
+        let cumulative = self.buckets.0.lock().buckets();
+        let mut below = 0;
+        cumulative.into_iter().map(move |(bound, count)| (whole(bound), count - std::mem::replace(&mut below, count)))
     }
 
     #[must_use]
     pub fn sum(&self) -> u64 {
-        self.sum.load(Relaxed)
+        whole(self.buckets.0.lock().sum())
     }
 }
 
-/// Durations of calls, in buckets of which two are the service levels': 250 ms for writes, 5 s for stamps.
+/// Histogram of request latencies. Two of its bounds are the SLOs: 250 ms for writes, 5 s for stamps.
 #[derive(Debug)]
-pub struct Latencies {
-    buckets: [AtomicU64; limits::LATENCY_BOUNDS_US.len() + 1],
-    sum_us: AtomicU64,
-}
+pub struct Latencies(Histogram);
 
 impl Default for Latencies {
     fn default() -> Self {
-        Self { buckets: std::array::from_fn(|_| AtomicU64::new(0)), sum_us: AtomicU64::new(0) }
+        Self(Histogram::with_bounds(limits::LATENCY_BOUNDS_US))
     }
 }
 
 impl Latencies {
     pub(crate) fn record(&self, duration: Duration) {
-        let us = u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
-        let bucket = limits::LATENCY_BOUNDS_US.partition_point(|bound| *bound < us);
-        self.buckets[bucket].fetch_add(1, Relaxed);
-        self.sum_us.fetch_add(us, Relaxed);
+        self.0.record_us(duration);
     }
 
-    /// Upper bound in microseconds (of the last: `u64::MAX`) and count of each bucket, not cumulative.
+    /// Returns the buckets as [`Histogram::buckets`] does, with bounds in microseconds.
     pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
-        let bounds = limits::LATENCY_BOUNDS_US.into_iter().chain([u64::MAX]);
-        bounds.zip(self.buckets.iter().map(|count| count.load(Relaxed)))
+        self.0.buckets()
     }
 
-    /// Microseconds.
     #[must_use]
     pub fn sum_us(&self) -> u64 {
-        self.sum_us.load(Relaxed)
+        self.0.sum()
     }
+}
+
+/// Converts a stored value back. Infinity becomes `u64::MAX`.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "only whole, unsigned numbers are recorded")]
+fn whole(value: f64) -> u64 {
+    value as u64
 }
 
 #[cfg(test)]
@@ -115,17 +155,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_is_counted_in_the_first_bucket_that_holds_it() {
+    fn value_is_counted_in_the_first_bucket_that_holds_it() {
         let histogram = Histogram::default();
-        for value in [0, 1, 2, 3, 4, 5, u64::MAX] {
+        for value in [0, 1, 2, 3, 4, 5, 1 << 26, (1 << 26) + 1, u64::MAX] {
             histogram.record(value);
         }
         let counts: Vec<_> = histogram.buckets().filter(|(_, count)| *count > 0).collect();
-        assert_eq!(counts, [(1, 2), (2, 1), (4, 2), (8, 1), (u64::MAX, 1)]);
+        assert_eq!(counts, [(1, 2), (2, 1), (4, 2), (8, 1), (1 << 26, 1), (u64::MAX, 2)]);
+        assert_eq!(histogram.buckets().count(), limits::HISTOGRAM_BUCKETS);
     }
 
     #[test]
-    fn what_takes_as_long_as_a_service_level_allows_is_within_it() {
+    fn latency_equal_to_an_slo_bound_meets_it() {
         let latencies = Latencies::default();
         for us in [250_000, 250_001, 5_000_000, 5_000_001] {
             latencies.record(Duration::from_micros(us));
@@ -133,5 +174,13 @@ mod tests {
         let counts: Vec<_> = latencies.buckets().filter(|(_, count)| *count > 0).collect();
         assert_eq!(counts, [(250_000, 1), (500_000, 1), (5_000_000, 1), (u64::MAX, 1)]);
         assert_eq!(latencies.sum_us(), 10_500_002);
+    }
+
+    #[test]
+    fn metrics_in_one_process_stay_apart() {
+        let [one, other]: [(Counter, Gauge); 2] = Default::default();
+        one.0.add(3);
+        one.1.set_u64(1 << 53);
+        assert_eq!([one, other].map(|(counter, gauge)| (counter.get(), gauge.get())), [(3, 1 << 53), (0, 0)]);
     }
 }

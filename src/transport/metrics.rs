@@ -5,7 +5,6 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
@@ -42,8 +41,8 @@ pub struct MethodCalls {
     pub method: &'static str,
     /// `unary`, `server_stream`, `client_stream` or `bidi_stream`.
     pub kind: &'static str,
-    started: AtomicU64,
-    handled: [AtomicU64; CODE_NAMES.len()],
+    started: Counter,
+    handled: [Counter; CODE_NAMES.len()],
     took: Latencies,
 }
 
@@ -53,20 +52,20 @@ impl MethodCalls {
             service,
             method,
             kind,
-            started: AtomicU64::new(0),
-            handled: std::array::from_fn(|_| AtomicU64::new(0)),
+            started: Counter::default(),
+            handled: Default::default(),
             took: Latencies::default(),
         }
     }
 
     #[must_use]
     pub fn started(&self) -> u64 {
-        self.started.load(Relaxed)
+        self.started.get()
     }
 
     /// By code: its name and the calls that ended with it.
     pub fn handled(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
-        CODE_NAMES.iter().zip(&self.handled).map(|(name, count)| (*name, count.load(Relaxed)))
+        CODE_NAMES.iter().zip(&self.handled).map(|(name, count)| (*name, count.get()))
     }
 
     /// How long the calls that ended took.
@@ -78,7 +77,7 @@ impl MethodCalls {
     /// Counts a call; it ends with [`Call::end`], or as cancelled when dropped.
     #[must_use]
     pub fn start(self: &Arc<Self>) -> Call {
-        self.started.fetch_add(1, Relaxed);
+        self.started.add(1);
         Call { method: self.clone(), since: Instant::now(), code: Code::Cancelled }
     }
 
@@ -126,7 +125,7 @@ impl Call {
 
 impl Drop for Call {
     fn drop(&mut self) {
-        self.method.handled[self.code as usize].fetch_add(1, Relaxed);
+        self.method.handled[self.code as usize].add(1);
         self.method.took.record(self.since.elapsed());
     }
 }
