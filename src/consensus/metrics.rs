@@ -1,4 +1,6 @@
-//! Counters that operations reads. Each by itself: a reader may see one of a pair before the other.
+//! Metrics of the consensus layer, exported by `operations::metrics`.
+//!
+//! Each value is updated on its own, so a reader may see one of a pair change before the other.
 
 use std::time::Duration;
 
@@ -9,20 +11,20 @@ use crate::domain::{Outcome, PaymentOutcome, Reply};
 /// Counts since the node started.
 #[derive(Debug, Default)]
 pub struct Metrics {
-    /// Calls of `submit` by how they ended.
+    /// Calls of `submit`, by outcome.
     pub submits_answered: Counter,
     pub submits_retry: Counter,
     pub submits_overloaded: Counter,
     pub submits_unknown: Counter,
-    /// Those of them that found too much waiting when they came, here or at the leader.
+    /// Calls shed on arrival because the queue was full for their class, here or at the leader.
     pub shed: ByClass,
-    /// Those that were let in, and not proposed before their deadline.
+    /// Calls that were admitted but not proposed before their deadline.
     pub not_in_time: ByClass,
-    /// New orders, one call each, that were turned away because the disks are low.
+    /// Calls with new orders that were rejected because of low disk space.
     pub refused_disk_low: Counter,
-    /// Commands that came back with replies.
+    /// Commands that got a reply.
     pub commands_answered: Counter,
-    /// Commands of this node's own callers that were answered with what the same command did before, by what it did.
+    /// Duplicate commands from this node's own clients that got the stored result, by command.
     pub replayed_series: Counter,
     pub replayed_orders: Counter,
     pub replayed_payments: Counter,
@@ -31,20 +33,20 @@ pub struct Metrics {
     pub replayed_stampings: Counter,
     pub replayed_settlements: Counter,
     pub replayed_policies: Counter,
-    /// From a payment's arrival here until its stamps were issued.
+    /// Time from a payment's arrival at this node until its stamps were issued.
     pub issued_after: Latencies,
-    /// Waiting in this node's queue now.
+    /// Commands in this node's queue now.
     pub queued_commands: Waiting,
-    /// Entries proposed by this node and not yet answered.
+    /// Entries proposed by this node that are still in flight.
     pub entries_in_flight: Gauge,
-    /// Entries that this node proposed as leader, and batches it sent to another leader.
+    /// Entries that this node proposed as leader, and batches that it forwarded to another leader.
     pub entries_proposed: Counter,
     pub batches_forwarded: Counter,
-    /// Entries and batches whose fate was unknown and that were proposed again.
+    /// Entries and batches that were proposed again after an unknown outcome.
     pub batches_repeated: Counter,
     /// Times that this node, as leader, stepped down because its disk stalled.
     pub disk_stall_step_downs: Counter,
-    /// Times that this node, as leader, handed over because its disk was low.
+    /// Times that this node transferred its leadership because of low disk space.
     pub disk_low_step_downs: Counter,
     /// Commands in an entry or a forwarded batch.
     pub batch_commands: Histogram,
@@ -52,22 +54,22 @@ pub struct Metrics {
     pub queue_us: Histogram,
     /// Microseconds from the proposal until the replies: replication, sync and apply.
     pub commit_us: Histogram,
-    /// Microseconds in the ledger store's `apply`, and the entries it was given at once.
+    /// Microseconds in the ledger store's `apply`, and the number of entries in each call.
     pub apply_us: Histogram,
     pub apply_entries: Histogram,
-    /// Microseconds that building and installing a snapshot took; those that failed are not in it.
+    /// Microseconds to build and to install a snapshot. Failed attempts are not counted.
     pub snapshot_build_us: Histogram,
     pub snapshot_install_us: Histogram,
     /// Log index of the newest snapshot that was installed; 0 if none was.
     pub installed_snapshot_index: Gauge,
-    /// Reads by how they ended, and rounds that confirmed leadership for them.
+    /// Reads by outcome, and the rounds that confirmed leadership for them.
     pub reads_answered: Counter,
     pub reads_retry: Counter,
     pub read_rounds: Counter,
 }
 
 impl Metrics {
-    /// Counts the answers to a call of this node's own.
+    /// Counts the replies to a request from one of this node's own clients.
     pub(super) fn answered(&self, replies: &[Reply], took: Duration) {
         for reply in replies {
             let replayed = match &reply.outcome {
@@ -79,7 +81,8 @@ impl Metrics {
                 Outcome::DocumentStamped { .. } => &self.replayed_stampings,
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
-                // A refusal is decided anew each time; nobody repeats the leader's own commands.
+                // A refusal is decided again each time, and no client retries the leader's own
+                // commands.
                 Outcome::Refused(_) | Outcome::OrdersExpired { .. } => continue,
             };
             if reply.replayed {
@@ -97,7 +100,7 @@ mod tests {
     use crate::domain::{Place, Quantity, SerialRange, SeriesCode, StampNumber};
 
     #[test]
-    fn a_replay_is_counted_by_what_it_repeats_and_issues_nothing_again() {
+    fn replay_is_counted_by_command_and_not_as_an_issuance() {
         let range = SerialRange {
             series: SeriesCode::new("A24").expect("three of base 32"),
             first: StampNumber::new(7).expect("in range"),
@@ -106,13 +109,13 @@ mod tests {
         let applied = || Outcome::PaymentRecorded(PaymentOutcome::Applied(range));
         let reply = |replayed, outcome| Reply { place: Place { log_index: 9, offset: 0 }, replayed, outcome };
         let metrics = Metrics::default();
-        let owed_back = Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid);
+        let refund_due = Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid);
         let replies = [
             reply(false, applied()),
             reply(true, applied()),
             reply(true, Outcome::OrderCancelled),
             reply(false, Outcome::SeriesOpened),
-            reply(false, owed_back),
+            reply(false, refund_due),
         ];
         metrics.answered(&replies, Duration::from_millis(3));
         let counted =

@@ -1,7 +1,8 @@
-//! Counts of calls in the shape of go-grpc-prometheus: started, handled by code, seconds. Every series is there from the start.
+//! gRPC server metrics in the shape of go-grpc-prometheus: calls started, calls handled by status
+//! code, and latency. Every series exists from the start.
 //!
-//! Plain atomics; `operations` exports them. A call that its caller gave up counts as `Canceled`. What never reaches a service (an
-//! unknown method, a message over the limit) is not counted here.
+//! A call that its client cancels counts as `Canceled`. A request that never reaches a service,
+//! such as an unknown method or an oversized message, is not counted here.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ pub const CODE_NAMES: [&str; 17] = [
     "Unauthenticated",
 ];
 
-/// One method of one service.
+/// Metrics of one gRPC method.
 #[derive(Debug)]
 pub struct MethodCalls {
     pub service: &'static str,
@@ -48,14 +49,7 @@ pub struct MethodCalls {
 
 impl MethodCalls {
     fn new(service: &'static str, method: &'static str, kind: &'static str) -> Self {
-        Self {
-            service,
-            method,
-            kind,
-            started: Counter::default(),
-            handled: Default::default(),
-            took: Latencies::default(),
-        }
+        Self { service, method, kind, started: Counter::default(), handled: Default::default(), took: Latencies::default() }
     }
 
     #[must_use]
@@ -63,12 +57,12 @@ impl MethodCalls {
         self.started.get()
     }
 
-    /// By code: its name and the calls that ended with it.
+    /// Returns each status code's name and the number of calls that ended with it.
     pub fn handled(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
         CODE_NAMES.iter().zip(&self.handled).map(|(name, count)| (*name, count.get()))
     }
 
-    /// How long the calls that ended took.
+    /// Returns the latencies of finished calls.
     #[must_use]
     pub fn took(&self) -> &Latencies {
         &self.took
@@ -81,7 +75,7 @@ impl MethodCalls {
         Call { method: self.clone(), since: Instant::now(), code: Code::Cancelled }
     }
 
-    /// Counts `call` from here to its answer.
+    /// Counts `call` from now until its response.
     pub async fn count<T>(self: &Arc<Self>, call: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
         let counted = self.start();
         let answer = call.await;
@@ -90,7 +84,7 @@ impl MethodCalls {
     }
 }
 
-/// A call under way.
+/// A call in flight.
 #[derive(Debug)]
 pub struct Call {
     method: Arc<MethodCalls>,
@@ -103,7 +97,8 @@ impl Call {
         self.code = code;
     }
 
-    /// Counts a stream of answers when it has ended, with what ended it; as cancelled if nobody reads it to its end.
+    /// Counts a response stream when it ends, under its final status. A stream that is dropped
+    /// early counts as cancelled.
     pub fn until_the_end_of<T: Send + 'static>(
         self,
         answers: impl Stream<Item = Result<T, Status>> + Send + 'static,
@@ -136,10 +131,10 @@ macro_rules! methods {
         #[derive(Debug)]
         pub struct CallMetrics {
             $( $( pub $field: Arc<MethodCalls>, )* )*
-            /// Orders that were refused because their series had too few stamps left. They end as `ResourceExhausted`, as overload
-            /// does: what counts failures takes them off again.
+            /// Orders refused because their series had too few stamps left. They end with
+            /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
-            /// Connections to the client port for which there was no place.
+            /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
         }
 
@@ -227,7 +222,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_call_is_counted_once_under_its_code_also_when_it_is_given_up() {
+    async fn call_is_counted_once_under_its_code_even_when_cancelled() {
         let calls = CallMetrics::new();
         calls.place_order.count(async { Ok::<_, Status>(()) }).await.unwrap();
         calls.place_order.count(async { Err::<(), _>(Status::not_found("")) }).await.unwrap_err();
@@ -239,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_stream_is_counted_when_it_ends_under_what_ended_it() {
+    async fn stream_is_counted_under_its_final_status() {
         let calls = CallMetrics::new();
         let answers = |last: Result<(), Status>| stream::iter([Ok(()), last]);
         let counted = || calls.scan_ledger.handled().filter(|(_, count)| *count > 0).collect::<Vec<_>>();

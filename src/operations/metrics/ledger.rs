@@ -1,4 +1,4 @@
-//! Of the replicated ledger: equal on all nodes at the same log index.
+//! Metrics of the replicated ledger, equal on all nodes at the same log index.
 
 use std::fmt;
 
@@ -20,7 +20,7 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Resul
     )?;
     page.counters(
         "stampede_payments",
-        "Payments recorded, by what became of them",
+        "Payments recorded, by outcome",
         [
             ([("outcome", "applied")], payments.applied),
             ([("outcome", "refund_due_order_unknown")], payments.order_unknown),
@@ -37,7 +37,7 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Resul
     let paid_not_issued = payments.applied.saturating_sub(totals.orders_issued + totals.orders_voided);
     page.gauge(
         "stampede_paid_not_issued_orders",
-        "Paid orders without stamps, by the sums of applied payments and issued orders: 0 by design",
+        "Paid orders without stamps: applied payments minus issued and voided orders; 0 by design",
         paid_not_issued,
     )?;
     page.gauge(
@@ -54,46 +54,46 @@ fn encode_money(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
     let due = || figures.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
     page.gauges(
         "stampede_refunds_due_orders",
-        "Payments that are owed back now, by why they have no stamps",
+        "Payments with a refund due, by reason",
         due().map(|(labels, due)| (labels, due.refunds)),
     )?;
     page.gauges(
         "stampede_refunds_due_amount_idr",
-        "Money owed back now, by why",
+        "Amount of the refunds due, by reason",
         due().map(|(labels, due)| (labels, u64::try_from(due.amount_idr).unwrap_or(u64::MAX))),
     )?;
     let oldest = figures.oldest_refund_due_at.map_or(0, |due_at| totals.ledger_time.0.saturating_sub(due_at.0));
     page.gauge(
         "stampede_oldest_refund_due_age_seconds",
-        "How long the oldest refund is due, by the ledger's clock; 0 if none is",
+        "Age of the oldest refund due, in ledger time; 0 if none is due",
         super::page::as_f64(oldest) / 1e3,
     )?;
     page.counter("stampede_refunds_settled", "Refunds that were paid out", totals.refunds_settled)?;
-    page.gauge("stampede_refunded_idr", "Money paid back", totals.refunded.as_idr())?;
-    page.gauge("stampede_held_idr", "Money that voids did not give back", totals.held.as_idr())?;
+    page.gauge("stampede_refunded_idr", "Money refunded", totals.refunded.as_idr())?;
+    page.gauge("stampede_held_idr", "Money retained from voided orders", totals.held.as_idr())?;
     page.gauge(
         "stampede_received_idr",
         "Money received: issued value, held, refunds due and refunded together",
         totals.received.as_idr(),
     )?;
-    page.gauge("stampede_issued_value_idr", "Money that stamps are issued for", totals.issued_value().as_idr())
+    page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
 }
 
 fn encode_series(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
     let all = || figures.series.iter().map(|series| ([("series", series.code.as_str())], series));
     page.counters(
         "stampede_serials_issued",
-        "Stamps issued, also those that are void since",
+        "Stamps issued, including those voided since",
         all().map(|(labels, series)| (labels, series.given_out())),
     )?;
     page.counters(
         "stampede_serials_voided",
-        "Stamps issued once and void since",
+        "Stamps issued and later voided",
         all().map(|(labels, series)| (labels, series.voided)),
     )?;
     page.gauges(
         "stampede_stock_capacity_serials",
-        "Stamps of the series, whatever became of them",
+        "Total stamps of the series",
         all().map(|(labels, series)| (labels, series.capacity)),
     )?;
     page.gauges(
@@ -103,7 +103,7 @@ fn encode_series(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
     )?;
     page.gauges(
         "stampede_stock_reserved_serials",
-        "Stamps promised to orders that wait for their payment",
+        "Stamps reserved for orders that await payment",
         all().map(|(labels, series)| (labels, series.reserved)),
     )
 }

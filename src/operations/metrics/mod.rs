@@ -1,8 +1,10 @@
-//! `/metrics`: what this node and its copy of the ledger look like now, in OpenMetrics text.
+//! Metrics exporter: renders `/metrics` in the OpenMetrics text format.
 //!
-//! The documented contract is `cluster-config/monitoring/metrics.md`, which a test makes of this page. Every series with labels of a closed set is there from the start, at
-//! 0; units are base units; states are one-hot. Two kinds: of the replicated ledger (equal on all nodes, read with `max`) and
-//! of the node (added up with `sum`). Values are read when the page is made: nothing here is on the path of a call.
+//! The documented contract is `cluster-config/monitoring/metrics.md`, which a test generates from
+//! this page. Every series with a closed set of labels exists from the start, at 0. Units are base
+//! units, and states are one-hot. Ledger metrics are equal on all nodes and are read with `max`;
+//! node metrics are added up with `sum`. Values are read during the scrape, so nothing here is on
+//! the path of a request.
 
 mod calls;
 mod consensus;
@@ -39,11 +41,11 @@ use crate::transport::{CallMetrics, OnStorageError};
 /// Recorded in microseconds, shown in seconds.
 const US_PER_SECOND: f64 = 1e6;
 
-/// What the page is made of.
+/// Source of the node's state for the page.
 pub trait Observed: Send + Sync + 'static {
     fn status(&self) -> NodeStatus;
     fn counters(&self) -> &crate::consensus::Metrics;
-    /// As leader: other voters that do not answer.
+    /// Returns how many other voters this node, as leader, cannot reach.
     fn unheard_voters(&self) -> usize;
     /// Reads the ledger: blocks.
     ///
@@ -60,7 +62,7 @@ pub struct LedgerFigures {
     pub oldest_refund_due_at: Option<LedgerTime>,
 }
 
-/// Who this node is, as labels.
+/// Identity of this node and its cluster, as labels.
 #[derive(Debug, Clone)]
 pub struct Names {
     pub node_id: String,
@@ -71,16 +73,16 @@ pub struct Names {
 
 pub struct Metrics<O> {
     pub observed: O,
-    /// The cluster's name is known once it is made.
+    /// A function, because the cluster's id and name are only known after `init`.
     pub names: Box<dyn Fn() -> Names + Send + Sync>,
     pub calls: Arc<CallMetrics>,
     pub notices: Arc<NoticeMetrics>,
     pub peers: Arc<PeerFigures>,
     pub runtimes: Runtimes,
     pub log_times: Arc<LogTimes>,
-    /// Asked for elsewhere, at intervals.
+    /// Sampled periodically by a background task.
     pub figures: Arc<Figures>,
-    /// Microseconds that making this page took, each time before.
+    /// Microseconds that each earlier scrape took.
     pub scrape_us: Histogram,
     pub lifecycle: Arc<Lifecycle>,
     pub seen: Arc<Seen>,
@@ -88,7 +90,7 @@ pub struct Metrics<O> {
     pub disk_floor_bytes: u64,
     /// Unix milliseconds.
     pub started_at_ms: u64,
-    /// What was built in that a release cannot contain.
+    /// Build features that a release cannot contain.
     pub features: String,
     pub on_storage_error: OnStorageError,
 }
@@ -97,7 +99,7 @@ impl<O: Observed> Metrics<O> {
     /// Reads the ledger: blocks.
     ///
     /// # Errors
-    /// The ledger could not be read, which the node is told of, or a value cannot be written as text.
+    /// The ledger could not be read, which is also reported to the node, or a value cannot be written as text.
     pub fn render(self: &Arc<Self>) -> Result<String, String> {
         let begun = Instant::now();
         let figures = self.observed.ledger().map_err(|error| {
@@ -151,7 +153,7 @@ impl<O: Observed> Collector for Moment<O> {
         webhooks::encode(&mut page, &self.metrics.notices)?;
         page.histogram(
             "stampede_scrape_duration_seconds",
-            "How long making this page took, without this time",
+            "Time to render this page, excluding the current scrape",
             &self.metrics.scrape_us,
             US_PER_SECOND,
         )?;
@@ -168,7 +170,7 @@ impl<O: Observed> Moment<O> {
             ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
             ("features", self.metrics.features.as_str()),
         ];
-        page.gauges("stampede_build_info", "What this binary was built from", [(build, 1_u64)])?;
+        page.gauges("stampede_build_info", "Version, revision, profile and features of this binary", [(build, 1_u64)])?;
         let names = &self.names;
         let node = [
             ("node_id", names.node_id.as_str()),
@@ -176,7 +178,7 @@ impl<O: Observed> Moment<O> {
             ("cluster_id", names.cluster_id.as_str()),
             ("cluster_name", names.cluster_name.as_str()),
         ];
-        page.gauges("stampede_node_info", "Who this node is", [(node, 1_u64)])?;
+        page.gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)])?;
         let checks = super::health::readiness(&self.status, &self.metrics.lifecycle);
         page.gauges(
             "stampede_healthcheck",

@@ -1,4 +1,4 @@
-//! The page under construction: a name, a word of help, and values, in the shape of OpenMetrics.
+//! Builder of the metrics page: writes each metric's name, help text and values as OpenMetrics.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Of the calls to each other member.
+//! Metrics of the calls to each peer.
 
 use std::fmt;
 
@@ -12,12 +12,12 @@ pub(super) fn encode(page: &mut Page<'_>, peers: &[(u64, String)], figures: &Pee
         peers.iter().flat_map(|(peer, calls)| calls.outcomes().map(|(outcome, count)| ([*peer, ("outcome", outcome)], count)));
     page.counters(
         "stampede_raft_peer_calls",
-        "Calls to a peer, each message of a stream by itself: answered; refused or unreachable (nothing happened); no_answer",
+        "Calls to a peer, counting each stream message, by outcome: answered; refused or unreachable (no effect); no_answer",
         ended,
     )?;
     page.latencies_of(
         "stampede_raft_replication_duration_seconds",
-        "Leader only: from when entries were sent to a peer until it had them on its disk",
+        "Leader only: time from sending entries to a peer until they were durable there",
         peers.iter().map(|(peer, calls)| ([*peer], &calls.synced)),
     )
 }

@@ -1,4 +1,4 @@
-//! The async runtimes: consensus, peers and operators have one, clients another (`cli::node`).
+//! Metrics of the two async runtimes: one for consensus, peers and operators, one for clients.
 
 use std::fmt;
 
@@ -21,22 +21,22 @@ impl Runtimes {
         };
         page.gauges(
             "stampede_runtime_threads",
-            "Threads that run the tasks of a runtime",
+            "Worker threads of a runtime",
             each().map(|(labels, runtime)| (labels, runtime.num_workers())),
         )?;
         page.gauges(
             "stampede_runtime_tasks",
-            "Tasks that have not ended",
+            "Live tasks",
             each().map(|(labels, runtime)| (labels, runtime.num_alive_tasks())),
         )?;
         page.gauges(
             "stampede_runtime_waiting_tasks",
-            "Tasks that could go on and wait for a thread, in the queue that all threads share",
+            "Runnable tasks waiting in the runtime's global queue",
             each().map(|(labels, runtime)| (labels, runtime.global_queue_depth())),
         )?;
         page.counters(
             "stampede_runtime_busy_seconds",
-            "Time that the threads spent running tasks, added up",
+            "Total time that the worker threads spent running tasks",
             each().map(|(labels, runtime)| (labels, busy(runtime))),
         )
     }

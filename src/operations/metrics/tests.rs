@@ -1,4 +1,4 @@
-//! The page of a node that has done nothing yet.
+//! Tests of a fresh node's metrics page, and the generator of `metrics.md`.
 
 use std::sync::Arc;
 
@@ -56,7 +56,7 @@ fn render(ledger: Result<LedgerFigures, StorageError>, on_storage_error: OnStora
 }
 
 #[test]
-fn a_ledger_that_cannot_be_read_is_told_to_the_node() {
+fn unreadable_ledger_is_reported_to_the_node() {
     let damaged = StorageError::Corrupt { what: "a series".to_owned(), cause: "bytes".to_owned() };
     let told = Arc::new(parking_lot::Mutex::new(None));
     let tell = told.clone();
@@ -72,7 +72,7 @@ fn series(page: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
-fn series_of_closed_label_sets_are_there_at_zero() {
+fn closed_label_sets_start_at_zero() {
     let page = page();
     let states = ["awaiting_payment", "issued", "cancelled", "expired", "voided"];
     assert_eq!(series(&page, "stampede_orders"), states.map(|state| format!("{{state=\"{state}\"}} 0")), "{page}");
@@ -106,7 +106,7 @@ fn series_of_closed_label_sets_are_there_at_zero() {
 }
 
 #[test]
-fn a_state_is_one_hot_and_times_are_in_seconds() {
+fn state_is_one_hot_and_times_are_in_seconds() {
     let page = page();
     let states = series(&page, "stampede_raft_state");
     let hot: Vec<&String> = states.iter().filter(|line| line.ends_with(" 1")).collect();
@@ -136,7 +136,7 @@ const NOT_ZERO: [&str; 15] = [
 ];
 
 #[test]
-fn whatever_a_fresh_node_counts_is_there_at_zero() {
+fn fresh_node_exports_every_counter_at_zero() {
     let page = page();
     let is_free = |line: &&str| !line.starts_with('#') && !NOT_ZERO.iter().any(|name| line.starts_with(name));
     let others: Vec<&str> =
@@ -162,11 +162,11 @@ const OF_A_SERIES: [&str; 5] = [
     "stampede_stock_reserved_serials",
 ];
 
-/// Set to write the file anew.
+/// Set this variable to regenerate the file.
 const UPDATE: &str = "STAMPEDE_UPDATE_METRICS_MD";
 
 #[test]
-fn the_documented_metrics_are_those_of_the_page() {
+fn metrics_reference_is_up_to_date() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/metrics.md");
     let made = metrics_md();
     if std::env::var_os(UPDATE).is_some() {
@@ -179,14 +179,17 @@ fn the_documented_metrics_are_those_of_the_page() {
 const METRICS_MD_HEAD: &str = "\
 # Metrics
 
-Made from the code by the test `the_documented_metrics_are_those_of_the_page`: change the code, then run the test with
-`STAMPEDE_UPDATE_METRICS_MD=1`. A name, its type, unit, kind and labels are a contract; what is not here is not.
+This file is generated. After changing the code, run `STAMPEDE_UPDATE_METRICS_MD=1 make unit`.
+The name, type, unit, kind and labels of each metric here are a contract.
 
-**R** is of the replicated ledger, equal on all nodes at the same log index: read it with `max`, never add it up, and take `delta`
-of the maximum in place of `rate` (`rules.yml` says why). **N** is of the node: add it up with `sum`. Every series is there from the
-start, at 0; those with a `series` label come when the series is opened. A histogram has `_bucket{le}`, `_sum` and `_count`. A write
-that a follower forwards is counted in `stampede_raft_proposals_total` and `stampede_raft_commands_answered_total` of both: what
-clients asked for is in `grpc_server_handled_total`. The drill tool serves its own `stampede_drill_active{fault}` while it runs.
+- Kind **R** describes the replicated ledger and is equal on all nodes at the same log index. Read
+  it with `max`, never `sum`, and use `delta` of the maximum in place of `rate` (`rules.yml` says why).
+- Kind **N** describes one node. Add it up with `sum`.
+- Every series exists from the start, at 0. Those with a `series` label appear when the stamp series
+  is opened. A histogram has `_bucket{le}`, `_sum` and `_count`.
+- A write that a follower forwards is counted on both nodes in `stampede_raft_proposals_total` and
+  `stampede_raft_commands_answered_total`. For client requests, use `grpc_server_handled_total`.
+- The drill tool serves its own `stampede_drill_active{fault}` while it runs.
 
 | metric | type | unit | kind | labels | meaning |
 |---|---|---|---|---|---|

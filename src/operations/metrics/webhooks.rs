@@ -1,4 +1,4 @@
-//! Notices of payment gateways.
+//! Metrics of the webhook notifications from payment gateways.
 
 use std::fmt;
 
@@ -14,15 +14,15 @@ pub(super) fn encode(page: &mut Page<'_>, notices: &NoticeMetrics) -> fmt::Resul
     });
     let elsewhere = [("gateway", OTHER_GATEWAY), ("outcome", Outcome::NotConfigured.name())];
     let all = all.chain([(elsewhere, notices.elsewhere.get())]);
-    page.counters("stampede_webhook_notices", "Notices of payment gateways, by what became of them", all)?;
+    page.counters("stampede_webhook_notices", "Webhook notifications from payment gateways, by outcome", all)?;
     page.counter(
         "stampede_webhook_turned_away",
-        "Notices of payment gateways that were told to come again because as many as may be were under way",
+        "Webhook notifications shed at the concurrency limit; the gateway is asked to retry",
         notices.turned_away.get(),
     )?;
     page.counter(
         "stampede_webhook_made_room",
-        "Connections to the webhook port that were given up before a whole notice came, while all places were taken",
+        "Webhook connections evicted at the connection limit before they had sent a whole request",
         notices.made_room.get(),
     )
 }

@@ -1,4 +1,4 @@
-//! How calls to other nodes end, and how long each takes to have entries on its disk.
+//! Peer RPC metrics: outcomes of calls, and replication latency.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use crate::consensus::LinkError;
 use crate::counters::{Counter, Latencies};
 
-/// Of all peers that were ever called.
+/// Metrics of every peer that this node has called.
 #[derive(Debug, Default)]
 pub struct PeerFigures(Mutex<BTreeMap<u64, Arc<PeerCalls>>>);
 
@@ -19,19 +19,19 @@ impl PeerFigures {
     }
 }
 
-/// Of one peer. Each message of a stream counts as a call.
+/// Metrics of one peer. Each message of a stream counts as a call.
 #[derive(Debug, Default)]
 pub struct PeerCalls {
     answered: Counter,
     refused: Counter,
     unreachable: Counter,
     no_answer: Counter,
-    /// From when entries were sent until the peer said that they are on its disk.
+    /// Time from sending entries until the peer reported them durable.
     pub synced: Latencies,
 }
 
 impl PeerCalls {
-    /// Counts a call that has ended.
+    /// Counts a finished call.
     pub(super) fn count<T>(&self, ended: Result<T, LinkError>) -> Result<T, LinkError> {
         let outcome = match &ended {
             Ok(_) => &self.answered,
@@ -43,7 +43,7 @@ impl PeerCalls {
         ended
     }
 
-    /// By the names of [`LinkError`].
+    /// Returns the counts by outcome, named after the variants of [`LinkError`].
     #[must_use]
     pub fn outcomes(&self) -> [(&'static str, u64); 4] {
         [
