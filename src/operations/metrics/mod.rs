@@ -62,7 +62,7 @@ pub struct LedgerFigures {
     pub oldest_refund_due_at: Option<LedgerTime>,
 }
 
-/// Identity of this node and its cluster, as labels.
+/// Identity of this node and its cluster, as label values.
 #[derive(Debug, Clone)]
 pub struct Names {
     pub node_id: String,

@@ -1,0 +1,128 @@
+//! Import cycles: two sibling folders never depend on each other, directly or through other siblings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use syn::visit::{self, Visit};
+
+use super::source::{SOURCES, assert_clean, files_under, parse, read, without_tests};
+
+/// Path of a module or an item from the crate root.
+type Path = Vec<String>;
+
+/// Paths that one file uses, as written, and the names that it re-exports.
+#[derive(Default)]
+struct Imports {
+    used: Vec<Path>,
+    reexported: Vec<(String, Path)>,
+}
+
+impl Imports {
+    fn add(&mut self, prefix: &[String], tree: &syn::UseTree, is_public: bool) {
+        let with = |name: &syn::Ident| [prefix, &[name.to_string()]].concat();
+        let (name, path) = match tree {
+            syn::UseTree::Path(step) => return self.add(&with(&step.ident), &step.tree, is_public),
+            syn::UseTree::Group(group) => return group.items.iter().for_each(|tree| self.add(prefix, tree, is_public)),
+            syn::UseTree::Glob(_) => return self.used.push(prefix.to_vec()),
+            syn::UseTree::Name(leaf) => (leaf.ident.to_string(), with(&leaf.ident)),
+            syn::UseTree::Rename(leaf) => (leaf.rename.to_string(), with(&leaf.ident)),
+        };
+        self.reexported.extend(is_public.then(|| (name, path.clone())));
+        self.used.push(path);
+    }
+}
+
+impl Visit<'_> for Imports {
+    fn visit_item_use(&mut self, item: &syn::ItemUse) {
+        self.add(&[], &item.tree, !matches!(item.vis, syn::Visibility::Inherited));
+    }
+
+    fn visit_path(&mut self, path: &syn::Path) {
+        self.used.push(path.segments.iter().map(|segment| segment.ident.to_string()).collect());
+        visit::visit_path(self, path);
+    }
+}
+
+fn absolute(module: &[String], written: &[String]) -> Path {
+    let mut path = module.to_vec();
+    for segment in written {
+        match segment.as_str() {
+            "crate" => path.clear(),
+            "super" => drop(path.pop()),
+            "self" => {}
+            _ => path.push(segment.clone()),
+        }
+    }
+    path
+}
+
+/// Returns the pairs of sibling folders that reach each other. `files` maps paths below a crate's
+/// source folder to their text.
+fn cycles(files: &BTreeMap<String, String>) -> Vec<String> {
+    let module_of = |file: &str| -> Path {
+        file.trim_end_matches(".rs").split('/').filter(|name| !["mod", "lib"].contains(name)).map(str::to_owned).collect()
+    };
+    let modules: BTreeSet<Path> = files.keys().map(|file| module_of(file)).collect();
+    let (mut uses, mut reexports) = (Vec::new(), BTreeMap::new());
+    for (file, text) in files {
+        let (module, mut imports) = (module_of(file), Imports::default());
+        imports.visit_file(&parse(&without_tests(text)));
+        for (name, path) in imports.reexported {
+            reexports.insert(absolute(&module, &[name]), absolute(&module, &path));
+        }
+        uses.extend(imports.used.iter().map(|path| (module.clone(), absolute(&module, path))));
+    }
+
+    let mut edges: BTreeMap<Path, BTreeSet<Path>> = BTreeMap::new();
+    for (from, mut to) in uses {
+        // A name that a parent module re-exports belongs to the module that defines it.
+        while let Some(origin) =
+            (1..=to.len()).find_map(|length| reexports.get(&to[..length]).filter(|_| !modules.contains(&to[..length])))
+            && *origin != to
+        {
+            to.clone_from(origin);
+        }
+        if let Some(depth) = from.iter().zip(&to).position(|(a, b)| a != b) {
+            edges.entry(from[..=depth].to_vec()).or_default().insert(to[..=depth].to_vec());
+        }
+    }
+
+    let folders: Vec<Path> = files.keys().filter(|file| file.ends_with("/mod.rs")).map(|file| module_of(file)).collect();
+    let pairs = folders.iter().flat_map(|a| folders.iter().filter(move |b| a < *b).map(move |b| (a, b)));
+    let cyclic = pairs.filter(|(a, b)| reaches(&edges, a, b) && reaches(&edges, b, a));
+    cyclic.map(|(a, b)| format!("{} and {} import each other", a.join("/"), b.join("/"))).collect()
+}
+
+fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bool {
+    let (mut pending, mut visited) = (vec![from], BTreeSet::new());
+    while let Some(next) = pending.pop() {
+        pending.extend(edges.get(next).into_iter().flatten().filter(|target| visited.insert(*target)));
+    }
+    visited.contains(to)
+}
+
+#[test]
+fn folders_do_not_import_each_other() {
+    // Tests may use anything, and the aliases of released paths point everywhere.
+    let is_exempt = |file: &str| file.split(['/', '.']).any(|name| ["tests", "fixtures", "aliases"].contains(&name));
+    for source in SOURCES {
+        let files = files_under(&[source], "rs").into_iter().filter(|path| !is_exempt(path));
+        let files = files.map(|path| (path[source.len() + 1..].to_owned(), read(&path))).collect();
+        assert_clean(&cycles(&files).iter().map(|cycle| format!("{source}: {cycle}")).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn cycle_through_a_file_and_a_reexport_is_found() {
+    let with = |bridge: &str| {
+        let files = [
+            ("lib.rs", "pub use a::A;"),
+            ("a/mod.rs", "fn f() { crate::b::inner::g(); }"),
+            ("b/mod.rs", ""),
+            ("b/inner.rs", "use super::super::{bridge, other};"),
+            ("bridge.rs", bridge),
+        ];
+        cycles(&files.map(|(path, text)| (path.to_owned(), text.to_owned())).into())
+    };
+    assert_eq!(with("use crate::A;"), ["a and b import each other"]);
+    assert_eq!(with("#[cfg(test)]\nmod tests { use crate::A; }"), Vec::<String>::new());
+}

@@ -1,0 +1,84 @@
+//! Links of the manual: every relative link, anchor and cited repository path exists.
+
+use std::path::Path;
+
+use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+
+use super::source::{CODE, assert_clean, files_under, read, root};
+
+/// Inline code that begins with one of these is a path from the repository's root.
+const TOP_FOLDERS: [&str; 8] = ["src/", "chaos/", "tests/", "benches/", "proto/", "docs/", "cluster-config/", ".ci/"];
+
+fn pages() -> Vec<String> {
+    files_under(&["README.md", "CONTRIBUTING.md", "docs", "chaos", "cluster-config"], "md")
+}
+
+/// Returns the anchors of a page's headings, as GitHub derives them.
+fn anchors(markdown: &str) -> Vec<String> {
+    let (mut anchors, mut heading) = (Vec::new(), String::new());
+    for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
+        match event {
+            Event::Start(Tag::Heading { .. }) => heading.clear(),
+            Event::Text(text) | Event::Code(text) => heading.push_str(&text),
+            Event::End(TagEnd::Heading(_)) => {
+                let kept = heading.to_lowercase().replace(|c: char| !c.is_alphanumeric() && !" -_".contains(c), "");
+                anchors.push(kept.replace(' ', "-"));
+            }
+            _ => {}
+        }
+    }
+    anchors
+}
+
+fn link_resolves(page: &str, link: &str) -> bool {
+    let (file, anchor) = link.split_once('#').map_or((link, None), |(file, anchor)| (file, Some(anchor)));
+    let target = if file.is_empty() { Path::new(page).to_owned() } else { Path::new(page).with_file_name(file) };
+    root().join(&target).exists()
+        && anchor.is_none_or(|anchor| anchors(&read(target.to_str().unwrap())).iter().any(|found| found == anchor))
+}
+
+/// Returns the links and cited paths in `markdown` that lead nowhere from `page`.
+fn broken(page: &str, markdown: &str) -> Vec<String> {
+    let is_path = |code: &str| TOP_FOLDERS.iter().any(|top| code.starts_with(top)) && !code.contains([' ', '*', '{', '<']);
+    let broken = Parser::new_ext(markdown, Options::ENABLE_TABLES).filter_map(|event| match event {
+        Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+            (!dest_url.contains("://") && !link_resolves(page, &dest_url)).then_some(dest_url)
+        }
+        Event::Code(code) => (is_path(&code) && !root().join(&*code).exists() && !link_resolves(page, &code)).then_some(code),
+        _ => None,
+    });
+    broken.map(|target| format!("{page}: {target} does not exist")).collect()
+}
+
+#[test]
+fn links_and_paths_in_the_manual_exist() {
+    assert_clean(&pages().iter().flat_map(|page| broken(page, &read(page))).collect::<Vec<_>>());
+}
+
+#[test]
+fn broken_links_anchors_and_paths_are_found() {
+    let page = "docs/development.md";
+    assert_eq!(broken(page, "[a](../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"), Vec::<String>::new());
+    assert_eq!(broken(page, "[a](README.md) [b](install.md#profiles) ![c](no.png) `src/no.rs`").len(), 4);
+}
+
+#[test]
+fn readme_lists_every_page() {
+    let readme = read("README.md");
+    let missing = files_under(&["docs"], "md").into_iter().filter(|page| !readme.contains(&format!("({page})")));
+    assert_clean(&missing.map(|page| format!("README.md does not link {page}")).collect::<Vec<_>>());
+}
+
+#[test]
+fn pages_cited_in_code_and_configuration_exist() {
+    let places = [&CODE[..], &["proto", "cluster-config"]].concat();
+    let mut violations = Vec::new();
+    for path in ["rs", "proto", "toml", "yml"].into_iter().flat_map(|kind| files_under(&places, kind)) {
+        let text = read(&path);
+        let words = text.split(|c: char| !c.is_alphanumeric() && !"/-_.".contains(c)).map(|word| word.trim_end_matches('.'));
+        let cited = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
+        violations
+            .extend(cited.filter(|page| !root().join(page).exists()).map(|page| format!("{path}: {page} does not exist")));
+    }
+    assert_clean(&violations);
+}
