@@ -25,7 +25,7 @@ impl Client {
     pub(crate) fn run_expecting(&mut self, exit_code: i32, line: &str) -> Value {
         let words: Vec<&str> = line.split(' ').collect();
         if words[0] == "events" {
-            // It would wait for ever for a missing event. This run has a deadline.
+            // It would wait forever for a missing event. This run has a deadline.
             self.cluster.begin(&words).wait();
         }
         let output = self.cluster.stampede(&[&words[..], &["-o", "json", "--timeout", "60s"]].concat());

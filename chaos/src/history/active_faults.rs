@@ -1,4 +1,4 @@
-//! The faults that are on, as they are told to the history: for whoever watches a run while it lasts.
+//! Set of the faults that are active now, for the live view and the tool's metrics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -63,7 +63,7 @@ mod tests {
     use crate::history::NodeRole;
 
     #[test]
-    fn a_fault_is_on_from_its_firing_until_it_is_undone() {
+    fn fault_is_active_from_injection_until_undone() {
         let told = FaultsOn::default();
         let step = |fault, node, stage| FaultEvent {
             at_ns: stage as u64,

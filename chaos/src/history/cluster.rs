@@ -1,4 +1,4 @@
-//! Records of what was done to the nodes, of what became of their processes, and of what they said of themselves.
+//! History records about the cluster: injected faults, process events and status samples.
 
 use super::observed::LedgerTotals;
 use super::record::Text;

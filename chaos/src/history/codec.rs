@@ -1,4 +1,5 @@
-//! The bytes of a record. A call and its answer together take 64 to 128 bytes. A record must be used up.
+//! Binary encoding of history records. A call and its response take 64 to 128 bytes together.
+//! Trailing bytes after a record are an error.
 
 use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 use super::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_comes_back_as_it_was() {
+    fn records_round_trip() {
         let status = StatusSample {
             digest: "ab".into(),
             totals: Some(LedgerTotals { received_idr: -1, ..Default::default() }),
@@ -229,13 +230,13 @@ mod tests {
     }
 
     #[test]
-    fn a_call_and_its_answer_take_at_most_128_bytes() {
+    fn call_and_response_fit_in_128_bytes() {
         let bytes: usize = a_paid_order().iter().map(|record| encoded(record).len() + super::super::writer::FRAME_BYTES).sum();
         assert!((64..=128).contains(&bytes), "{bytes} bytes");
     }
 
     #[test]
-    fn a_status_of_an_earlier_version_is_of_the_member_that_has_the_nodes_number() {
+    fn old_status_sample_uses_the_node_number_as_member_id() {
         let told = StatusSample { node: 3, member: Appended(5), ..StatusSample::default() };
         let bytes = encoded(&Record::Status(Box::new(told)));
         let members = [&bytes[..], &bytes[..bytes.len() - 2]].map(|bytes| match decode(bytes) {
@@ -246,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shortened_or_prolonged_record_is_malformed() {
+    fn truncated_or_padded_record_is_malformed() {
         for record in a_paid_order() {
             let bytes = encoded(&record);
             for length in 0..bytes.len() {

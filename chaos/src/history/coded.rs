@@ -1,6 +1,6 @@
-//! How values are put into bytes and taken out again: variable-length integers, texts with their length, one byte for a choice.
+//! Encoding primitives: variable-length integers, length-prefixed strings, one-byte enum tags.
 //!
-//! Every read is bounded by its input: what does not decode is damage, never a default.
+//! Every read is bounded by its input. Bytes that do not decode are corruption, never a default.
 
 use smallvec::SmallVec;
 
@@ -274,7 +274,7 @@ macro_rules! coded_enum {
                         $($(let $inner = Coded::get(input)?;)*)?
                         Ok(Self::$variant $({ $($field),* })? $(( $($inner),* ))?)
                     })*
-                    _ => Err(Malformed(concat!("a choice of ", stringify!($name)))),
+                    _ => Err(Malformed(concat!("a variant of ", stringify!($name)))),
                 }
             }
         }
@@ -288,7 +288,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_integer_of_any_length_is_read_whole_or_not_at_all() {
+    fn integer_is_read_whole_or_not_at_all() {
         for value in (0..u64::BITS).flat_map(|bits| [(1 << bits) - 1, 1 << bits, u64::MAX >> bits]) {
             let mut bytes = Vec::new();
             value.put(&mut bytes);

@@ -1,7 +1,8 @@
-//! Files of length-delimited protobuf messages: the exported log, the scans.
+//! Files of length-delimited protobuf messages: the exported log and the ledger scans.
 //!
-//! A file is written under a name of its own and gets its real name when it is complete, so that half a scan is never taken
-//! for a scan. The exported log is appended to while the run lasts; the judge asks whether it reaches far enough.
+//! A file is written under a temporary name and renamed when complete, so a partial scan is never
+//! mistaken for a whole one. The exported log grows during the run; the checker verifies that it
+//! reaches far enough.
 
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
@@ -93,7 +94,7 @@ impl<M: Message + Default> DelimitedReader<M> {
                 return Ok(Some(length));
             }
         }
-        Err(io::Error::new(io::ErrorKind::InvalidData, "a message length without an end"))
+        Err(io::Error::new(io::ErrorKind::InvalidData, "unterminated message length"))
     }
 }
 
@@ -116,7 +117,7 @@ mod tests {
     use crate::proto::admin::ExportLogResponse;
 
     #[test]
-    fn a_torn_file_is_an_error_and_not_an_end() {
+    fn torn_file_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log.bin");
         let mut writer = DelimitedWriter::create(&path).unwrap();

@@ -1,4 +1,4 @@
-//! The folder of one run: which file holds what. Everything that the judge needs is in it.
+//! Layout of a run's folder, which holds everything that the checker needs.
 //!
 //! ```text
 //! target/drills/<time>-<scenario>-<seed>/
@@ -45,7 +45,7 @@ impl RunFolder {
     pub fn open(root: &Path) -> io::Result<Self> {
         let folder = Self { root: root.to_owned() };
         if !folder.facts().is_file() {
-            let message = format!("{} is no run's folder: it has no run.json", root.display());
+            let message = format!("{} is not the folder of a run: it has no run.json", root.display());
             return Err(io::Error::new(io::ErrorKind::NotFound, message));
         }
         Ok(folder)
@@ -107,7 +107,7 @@ impl RunFolder {
         self.root.join("verdict.json")
     }
 
-    /// For the judge, while it judges.
+    /// Scratch space of the checker.
     #[must_use]
     pub fn scratch(&self) -> PathBuf {
         self.root.join("judging")
@@ -124,7 +124,7 @@ impl RunFolder {
     }
 }
 
-/// `run.json`: what the judge must know beside what happened.
+/// `run.json`: the settings and facts of a run that the checker needs besides the history.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunFacts {
     pub schema: u32,
@@ -142,7 +142,8 @@ pub struct RunFacts {
     /// Names of the failures of 2024 whose situation the run must have been in. Empty: an older tool did not say.
     #[serde(default)]
     pub provoked: Vec<String>,
-    /// By node: calls that carried payments and were turned away, by the metric of its last process. Empty: nobody looked.
+    /// Shed calls that carried payments, by node, from the metric of its last process. Empty if
+    /// they were not collected.
     #[serde(default)]
     pub payments_shed: BTreeMap<u16, u64>,
     /// What went wrong beside the plan, such as a node that ended by itself: such a run cannot be held.
@@ -151,7 +152,7 @@ pub struct RunFacts {
     /// By the wall clock, milliseconds since 1970; 0: an older tool did not say.
     #[serde(default)]
     pub started_at_ms: u64,
-    /// What the tool exited with, in the end. Absent while it runs, and for ever if it was killed or failed.
+    /// The tool's exit code. Absent while it runs, and permanently if it was killed or failed.
     #[serde(default)]
     pub exit: Option<u8>,
     /// The guard that stopped a run whose nodes had broken V19 by how they ended: nothing else of it is judged.

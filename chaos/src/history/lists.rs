@@ -1,5 +1,5 @@
-//! The lists that an auditor reads, page by page. `page_token` says nothing to anybody but the server; `after` and `as_of` are what
-//! it stands for: the last record of the pages before, and the log index that they were all good for.
+//! Requests for the paginated lists that the auditor reads. `page_token` is opaque, so `after` and
+//! `as_of` record what it stands for: the last record of the earlier pages, and their log index.
 
 use super::observed::OrderState;
 use super::record::{OrderId, PaymentName, Text};
@@ -49,7 +49,7 @@ impl Period {
 pub enum PaymentState {
     /// It stands for issued stamps.
     Applied,
-    /// Owed back, whole or in part.
+    /// A refund is due, whole or in part.
     RefundDue,
     Refunded,
 }

@@ -1,8 +1,9 @@
-//! What happened in a run, as the tool saw it: one append-only file, and the folder that it lies in.
+//! History of a run as the tool observed it: one append-only file, and the folder around it.
 //!
-//! Everything that is judged comes from here, so that a run can be judged again later, by a newer judge, without a cluster.
-//! The file is framed and checksummed ([`writer`]); a torn or damaged tail is reported by the [`reader`], never read as the end.
-//! A history that lacks its [`Phase::End`] mark is of a run that did not finish, and can never be judged clean.
+//! Every check starts from here, so a newer checker can check a run again without a cluster. The
+//! file is framed and checksummed ([`writer`]). The [`reader`] reports a torn or corrupt tail and
+//! never treats it as the end. A history without its [`Phase::End`] mark belongs to an unfinished
+//! run, which can never pass.
 
 pub mod active_faults;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! What answers and scans show of the ledger, word for word.
+//! Ledger records exactly as responses and scans showed them.
 
 use super::record::{OrderId, PaymentName, Place, SeriesCode, Text};
 
@@ -56,7 +56,7 @@ pub struct PaymentSeen {
     pub refund: Option<Box<RefundSeen>>,
 }
 
-/// Money owed back for one payment.
+/// Refund due for one payment.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RefundSeen {
     pub payment: PaymentName,
@@ -133,8 +133,8 @@ pub struct SerialsSeen {
     pub codes: CodesSeen,
 }
 
-/// The printed codes, folded: the judge makes the codes itself and compares the folds, so that ten thousand of them
-/// cost no more than one. Make it with [`CodesSeen::of`].
+/// Fold of the printed codes. The checker computes the codes itself and compares folds, so ten
+/// thousand codes take the space of one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CodesSeen {
     /// 0: the answer carried none.

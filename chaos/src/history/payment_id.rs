@@ -1,4 +1,4 @@
-//! What a gateway calls a payment.
+//! Compact string type for a gateway's payment id.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -9,7 +9,8 @@ use super::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 /// Bytes of an order's id with the number of a charge, as Midtrans calls payments.
 const IN_PLACE_MAX: usize = 40;
 
-/// Text of any length. Those of a drill are kept in place: the judge reads, copies and compares tens of millions.
+/// String of any length. A drill's ids are stored inline, because the checker reads, copies and
+/// compares tens of millions.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct PaymentId(Kept);
 
@@ -105,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_of_any_length_are_kept_whole_and_stand_in_the_order_of_their_texts() {
+    fn ids_of_any_length_are_preserved_and_sort_as_text() {
         let texts = ["a".repeat(IN_PLACE_MAX), "a".repeat(IN_PLACE_MAX + 1), "b".into()];
         let ids = texts.clone().map(PaymentId::from);
         assert!(ids.is_sorted_by(|one, next| one < next));
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_is_read_as_it_was_put_and_only_if_it_is_text() {
+    fn id_round_trips_and_must_be_utf8() {
         let read = |utf8: &[u8]| {
             let mut bytes = Vec::new();
             put_bytes(utf8, &mut bytes);
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_is_shown_in_a_difference_as_its_text_is() {
+    fn id_is_debug_printed_as_text() {
         assert_eq!(format!("{:?}", PaymentId::from("p-1")), r#""p-1""#);
     }
 }

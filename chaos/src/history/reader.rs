@@ -1,4 +1,4 @@
-//! Streams the records of a history file, and tells damage from the end.
+//! Streaming reader of a history file, which distinguishes corruption from the end of the file.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -17,14 +17,14 @@ const READ_BYTES: usize = if cfg!(test) { 64 } else { 256 << 10 };
 
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    #[error("the history cannot be read: {0}")]
+    #[error("cannot read the history: {0}")]
     Io(#[from] io::Error),
-    #[error("this is no history file of a known format")]
+    #[error("not a history file of a known format")]
     Format,
     /// The file ends within a record: the tool died, or the copy is not whole.
     #[error("the history is torn after record {after_records}, at byte {at_byte}")]
     Torn { after_records: u64, at_byte: u64 },
-    #[error("record {record} of the history is damaged, at byte {at_byte}: {what}")]
+    #[error("record {record} of the history is corrupt, at byte {at_byte}: {what}")]
     Damaged { record: u64, at_byte: u64, what: &'static str },
 }
 
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_read_in_its_order() {
+    fn records_are_read_in_write_order() {
         let bytes = a_history_of(100_000);
         let times: Vec<_> = HistoryReader::new(bytes.as_slice())
             .unwrap()
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cut_but_between_records_is_reported_as_torn() {
+    fn truncation_inside_a_record_is_reported_as_torn() {
         let bytes = a_history_of(3);
         let frame = (bytes.len() - MAGIC.len()) / 3;
         for length in MAGIC.len()..bytes.len() {
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_with_a_flipped_bit_is_never_taken_for_one_of_another_order() {
+    fn bit_flip_never_assigns_a_payment_to_another_order() {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
         let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000 };
         let purpose = Purpose::Traffic;
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_is_never_read_as_a_record_or_an_end() {
+    fn bit_flip_is_never_read_as_a_record_or_the_end() {
         let clean = a_history_of(3);
         for position in MAGIC.len()..clean.len() {
             for bit in 0..8 {
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tear_is_told_with_the_records_and_the_bytes_before_it() {
+    fn torn_error_gives_the_record_count_and_offset() {
         let (whole, longer) = (a_history_of(2).len(), a_history_of(3));
         let tear = HistoryReader::new(&longer[..=whole]).unwrap().find_map(Result::err).unwrap();
         assert_eq!(tear.to_string(), format!("the history is torn after record 2, at byte {whole}"));

@@ -1,7 +1,8 @@
-//! The kinds of records of a history.
+//! Record types of a history.
 //!
-//! A record holds what was sent and what was answered, not what it meant: a time-out is [`Outcome::Unknown`], never a
-//! failure. Times are nanoseconds of the tool's one monotonic clock since the start of the run.
+//! A record holds the request and the response, not an interpretation: a timeout is
+//! [`Outcome::Unknown`], never a failure. Times are nanoseconds since the start of the run, on the
+//! tool's single monotonic clock.
 
 use ecow::EcoString;
 
@@ -185,7 +186,7 @@ pub enum Request {
         document: Option<Digest>,
     },
     GetPolicy,
-    /// `page_token` says nothing to anybody but the server; `after` is what it stands for: when the last refund of the page
+    /// `page_token` is opaque; `after` is what it stands for: when the last refund of the page
     /// before became due.
     ListRefundsDue {
         page_size: u32,
@@ -315,7 +316,7 @@ impl WriteAnswer {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Read {
     /// The log index that the answer is good for; absent if the answer did not say (a forged serial, or a server that
-    /// forgot to: the judge tells these apart).
+    /// forgot to: the checker tells these apart).
     pub read_index: Option<u64>,
     pub ledger_time_ms: i64,
     pub answer: ReadAnswer,
@@ -372,7 +373,7 @@ pub struct ProviderEvent {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProviderStep {
     ChargeAccepted,
-    /// Money that was owed back left, under this name.
+    /// A refund was paid out under this reference.
     PaidOut {
         reference: Text,
     },

@@ -1,5 +1,5 @@
-//! From the client's generated types to the records of a history. `None`: the answer cannot be what the protocol promises;
-//! the caller records the op as unknown and says so.
+//! Conversion from generated protocol types to history records. `None` means that the response
+//! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
 use super::cluster::NodeRole;
 use super::observed::{

@@ -1,12 +1,12 @@
-//! Writes a history: callers hand records over and go on, one thread puts them into the file.
+//! History writer: callers enqueue records, and one thread writes them to the file.
 //!
-//! What is on file when: records are written in the order in which they were handed over, and reach the operating system
-//! when the writer's queue is empty, at the latest after `BATCH_BYTES_MAX`. A crash of the tool loses what was still in
-//! the queue, so a call may have been sent whose `Invoke` is not on file; but then the `End` mark is not there either, and a
-//! history without it is never judged clean. [`HistoryWriter::finish`] syncs the file.
+//! Records are written in queue order. They reach the operating system when the queue is empty, and
+//! at the latest after `BATCH_BYTES_MAX`. A crash of the tool loses the queue, so a call may have
+//! been sent without its `Invoke` on file. The `End` mark is then missing too, and such a history
+//! never passes. [`HistoryWriter::finish`] syncs the file.
 //!
-//! A full queue makes callers wait: the tool slows down rather than forget. A failed write stops the thread, and every later
-//! hand-over fails: the run ends as the tool's own failure.
+//! A full queue blocks callers: the tool slows down rather than drop a record. A failed write stops
+//! the thread and fails every later record, and the run ends as a failure of the tool.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -151,7 +151,8 @@ fn write_all(records: &Receiver<Record>, mut file: File) -> io::Result<()> {
             Err(TryRecvError::Empty) if batch.is_empty() => match records.recv() {
                 Ok(record) => {
                     frame(&record, &mut batch)?;
-                    // Whoever records while nobody waits for it wakes nobody: that was a seventh of what a busy drill did.
+                    // While this thread sleeps, recording wakes no thread. Wake-ups would cost a
+                    // busy drill a seventh of its CPU.
                     std::thread::sleep(GATHER);
                     continue;
                 }

@@ -1,4 +1,4 @@
-//! The rules of what follows an issue: stamps go on documents, orders are voided, money goes back.
+//! Model rules for issued orders: stamping documents, voiding orders and settling refunds.
 
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Policy, Refund, Settled};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_void_gives_back_three_quarters_and_its_serials_never_come_again() {
+    fn void_refunds_three_quarters_and_never_reuses_serials() {
         let (ledger, replies) = replayed(&[
             (0, void(1)),
             (0, place(1, 2)),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_document_gets_the_same_stamp_and_a_used_order_is_not_voided() {
+    fn same_document_gets_the_same_stamp_and_used_order_cannot_be_voided() {
         let (ledger, replies) = replayed(&[
             (0, stamp(1, 7)),
             (0, place(1, 2)),
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_window_of_the_policy_in_force_closes_after_its_last_moment() {
+    fn void_window_includes_its_last_millisecond() {
         let (ledger, replies) = replayed(&[
             (0, place(1, 1)),
             (0, place(2, 1)),
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_owed_back_is_paid_once_and_whole() {
+    fn refund_is_settled_once_and_in_full() {
         let (ledger, replies) = replayed(&[
             (0, place(1, 1)),
             (0, pay("a", 1, 10_001)),
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fraction_of_a_rupiah_is_rounded_up() {
+    fn fractional_rupiah_is_rounded_up() {
         assert_eq!([given_back(10_001, 33), given_back(10_000, 33), given_back(1, 1)], [3_301, 3_300, 1]);
     }
 }

@@ -1,4 +1,4 @@
-//! Calls, answers and log entries in words: for violations, and for the page that proves them.
+//! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
 use crate::history::{OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request, WriteAnswer, Written};
 use crate::model::{Answer, LoggedCommand, order_text, series_text};
@@ -66,11 +66,11 @@ pub(crate) const fn purpose(purpose: Purpose) -> &'static str {
     match purpose {
         Purpose::Traffic => "traffic",
         Purpose::Retry => "retry",
-        Purpose::Duplicate => "duplicate on purpose",
-        Purpose::Conflict => "same id, other body",
-        Purpose::Ask => "asked after the heal",
+        Purpose::Duplicate => "deliberate duplicate",
+        Purpose::Conflict => "same id, different body",
+        Purpose::Ask => "resolved after the heal",
         Purpose::FreshWrite => "fresh write after the heal",
-        Purpose::Forged => "forged notice",
+        Purpose::Forged => "forged notification",
     }
 }
 
@@ -122,7 +122,7 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         }
         Answer::Recorded { outcome, serials: None } => format!("payment {outcome:?}"),
         Answer::Cancelled => "cancelled".into(),
-        Answer::Voided { refund_idr } => format!("voided, {refund_idr} IDR owed back"),
+        Answer::Voided { refund_idr } => format!("voided, refund of {refund_idr} IDR due"),
         Answer::Stamped { series, number } => format!("stamped with {}-{number}", series_text(*series)),
         Answer::RefundSettled => "refund settled".into(),
         Answer::PolicySet => "policy set".into(),

@@ -1,4 +1,4 @@
-//! What whoever watches the ledger must be told of a command.
+//! Events that a watch stream must deliver for each command.
 
 use super::reply::{Answer, Reply};
 use super::{order_text, series_text};

@@ -1,4 +1,5 @@
-//! State and rules. Refusals stand in the order of the protocol file; the first that applies is the answer.
+//! State and rules of the model. Refusals are tested in the order of the proto file, and the first
+//! that applies is the result.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +18,7 @@ pub struct Series {
     pub payment_window_ms: i64,
     /// Of orders that are issued now.
     pub issued: u64,
-    /// Issued once: void for ever.
+    /// Issued and later voided. These serials are never reused.
     pub voided: u64,
     pub reserved: u64,
     pub opened: Place,
@@ -75,7 +76,7 @@ pub struct Payment {
     pub recorded_at_ms: i64,
 }
 
-/// Money owed back for one payment.
+/// Refund due for one payment.
 #[derive(Debug, Clone)]
 pub struct Refund {
     pub order: OrderId,
@@ -180,7 +181,7 @@ impl Ledger {
             | Request::GetPolicy
             | Request::ListRefundsDue { .. }
             | Request::ListOrders(_)
-            | Request::ListPayments(_) => unreachable!("the log's reader makes writes alone"),
+            | Request::ListPayments(_) => unreachable!("the log holds only writes"),
         }
     }
 
@@ -318,7 +319,7 @@ impl Ledger {
             }
             OrderState::Expired => self.totals.orders_expired -= 1,
             OrderState::Issued => self.totals.orders_issued -= 1,
-            OrderState::Cancelled | OrderState::Voided => unreachable!("no arrow leaves these"),
+            OrderState::Cancelled | OrderState::Voided => unreachable!("these states are final"),
         }
         order.state = to;
         order.settled = Some(Settled { place, at_ms: self.now_ms });

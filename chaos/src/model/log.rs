@@ -1,4 +1,4 @@
-//! The exported log: the one order of everything that happened, in the judge's own types.
+//! Exported Raft log in the checker's own types: the total order of all commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -1,8 +1,9 @@
-//! The judge's own ledger: small, in memory, written from the comments of the protocol files.
+//! Reference model of the ledger: small, in memory, and written from the comments of the proto
+//! files.
 //!
-//! It replays the exported log in its order and says what each command must have been answered. It knows nothing of Raft,
-//! of nodes or of time other than the log's; where the system under test agrees with it at every place, the log's order
-//! explains every answer.
+//! It replays the exported log and computes the expected result of each command. It knows nothing
+//! of Raft, of nodes, or of any time but the log's. If the system under test agrees with it at
+//! every position, the log order explains every response.
 
 mod after_issue;
 pub(super) mod describe;

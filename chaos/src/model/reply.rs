@@ -1,4 +1,4 @@
-//! What a command must have been answered.
+//! Expected result of a command.
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use crate::history::{OrderId, PaymentOutcome, Place, SeriesCode, Text};

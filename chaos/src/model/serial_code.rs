@@ -1,8 +1,12 @@
-//! The printed code of a stamp, made from its specification alone.
+//! Printed code of a stamp, implemented from its specification alone.
 //!
-//! 22 characters: `series (3) · number (9, Crockford base 32) · tag (9, base 32: the first 45 bits of BLAKE3 keyed with the
-//! cluster's key, over the three series characters and the number as 64 bits, big-endian) · check (1, ISO 7064 MOD 37,36 over
-//! the 21 before it)`.
+//! A code has 22 characters:
+//!
+//! - series (3)
+//! - number (9, Crockford base 32)
+//! - tag (9, base 32): the first 45 bits of BLAKE3, keyed with the cluster's key, over the three
+//!   series characters and the number as 64 bits, big-endian
+//! - check (1): ISO 7064 MOD 37,36 over the first 21
 
 use crate::history::{CodesSeen, SeriesCode};
 
@@ -109,14 +113,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_check_character_is_that_of_the_standard() {
+    fn check_character_follows_iso_7064() {
         // The example of ISO 7064 for MOD 37,36.
         assert_eq!(check_character(b"A12425GABC1234002"), 'M');
     }
 
     /// Vectors that the system publishes; codes are printed on documents, so these never change.
     #[test]
-    fn the_published_vectors_come_out() {
+    fn published_vectors_match() {
         let counting = SerialCodes::new(std::array::from_fn(|at| u8::try_from(at).unwrap()));
         assert_eq!(counting.code(*b"A24", 123_456_789), "A240003NQK8NEQPGMF990V");
         assert_eq!(counting.code(*b"ZZZ", 32_u64.pow(9) - 1), "ZZZZZZZZZZZZRJ5V2JDNFI");
@@ -124,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forged_code_is_well_formed_and_names_no_stamp() {
+    fn forged_code_is_well_formed_but_invalid() {
         let codes = SerialCodes::new([7; 32]);
         for number in 0..100 {
             let forged = codes.forged(*b"A24", number);
@@ -136,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_code_names_its_stamp_and_no_slip_does() {
+    fn code_identifies_its_stamp_and_a_typo_does_not() {
         let codes = SerialCodes::new([7; 32]);
         let code = codes.code(*b"A24", 123_456_789);
         assert_eq!(code.len(), CODE_CHARS);

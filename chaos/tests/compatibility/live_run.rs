@@ -1,4 +1,5 @@
-//! What only a running drill shows: the tool's metrics, the files in its folder, and the keys of `run.json`.
+//! Contracts of a running drill: the tool's metrics, the files in its folder, and the keys of
+//! `run.json`.
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};

@@ -1,4 +1,4 @@
-//! One call, whole.
+//! One call with its request and response.
 
 use smallvec::SmallVec;
 

@@ -1,5 +1,5 @@
-//! What the checks over all calls of a run need of each: when it was made and answered, and where its answer stands. What was asked
-//! and shown is in the lots.
+//! Compact summary of each call for the whole-run checks: its times, its outcome and its log
+//! position. The full request and response are in the shards.
 
 use super::call::{Answered, Op};
 use crate::history::{Outcome, PaymentOutcome, Purpose, Request};
@@ -39,7 +39,7 @@ pub enum Asked {
     OtherWrite,
     /// Of what is so now.
     Read,
-    /// As `Read`: what is owed back.
+    /// Like `Read`, for the list of refunds due.
     RefundsDue,
     /// Of what was so once.
     WeakRead,
@@ -65,7 +65,7 @@ pub enum Known {
     NotDone,
     /// Not done, because too much waits.
     Shed,
-    /// Not done, though it was let in.
+    /// Admitted, but had no effect.
     NotInTime,
     /// Not done, because disks have no room.
     DiskLow,

@@ -1,5 +1,5 @@
-//! Reads a history once: joins calls with their answers, and sorts them, with the provider's books, into the lots, and reads by the
-//! log index that they are good for as well.
+//! Single pass over a history. It joins calls with their responses and sorts them, with the
+//! provider's records, into shards. Reads are also sorted by their read index.
 
 use std::path::Path;
 
@@ -121,7 +121,7 @@ impl<'a> Calls<'a> {
             return self.evidence.gaps.push(format!("op {id} is numbered far beyond the calls before it"));
         };
         if self.nth_of[at] != NOBODY {
-            self.evidence.gaps.push(format!("op {id} was called twice: the tool's mistake"));
+            self.evidence.gaps.push(format!("op {id} was called twice: a bug in the drill tool"));
         }
         if let Request::OpenSeries { series, first_number, capacity, .. } = invoke.request {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
@@ -160,12 +160,12 @@ impl<'a> Calls<'a> {
         let answer = Answered { at_ns: answer.at_ns, outcome: answer.outcome, is_late };
         self.evidence.show(&answer);
         let Some(op) = self.open.get_mut(&nth) else {
-            self.evidence.gaps.push(format!("op {id} was answered twice: the tool's mistake"));
+            self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));
             return self.lots.put(self.lot_of[nth as usize].into(), &Piece::Late(nth, answer));
         };
         // One return, and one late answer; either may be written first.
         if op.answers.iter().any(|before| before.is_late == is_late) {
-            self.evidence.gaps.push(format!("op {id} was answered twice: the tool's mistake"));
+            self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));
         }
         op.answers.push(answer);
         // Behind an unknown a late answer may follow.
@@ -177,7 +177,7 @@ impl<'a> Calls<'a> {
 
     fn close(&mut self, op: Op) {
         let lot = self.links.of_call(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
-        self.lot_of[op.nth as usize] = u16::try_from(lot).expect("lots are bounded");
+        self.lot_of[op.nth as usize] = u16::try_from(lot).expect("the number of shards is bounded");
         if op.invoke.purpose == Purpose::FreshWrite
             && let Some(answer) = op.known().filter(|answer| is_acknowledged(&answer.outcome))
         {
@@ -245,7 +245,7 @@ impl<'a> Calls<'a> {
         let mut left: Vec<Op> = std::mem::take(&mut self.open).into_values().collect();
         left.sort_unstable_by_key(|op| op.nth);
         for op in left {
-            // Whoever sends a call writes down that it was answered or given up, before the tool ends.
+            // Every sender records a response or a timeout before the tool exits.
             if !self.evidence.history_is_cut && op.answers.iter().all(|answer| answer.is_late) {
                 self.evidence.gaps.push(format!("op {} has no return: the history lacks a record", op.id()));
             }

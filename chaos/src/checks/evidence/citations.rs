@@ -1,4 +1,4 @@
-//! The calls and log entries that violations point at, whole, for people: read again from the files, for only these.
+//! Calls and log entries that violations cite. Only these are read back in full, for the report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

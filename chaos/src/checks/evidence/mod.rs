@@ -1,7 +1,10 @@
-//! Everything that a run left behind. What the checks over the whole run need is held compactly; the calls themselves, the log's
-//! commands and the replicas' records are sorted into [`lots`], and judged one lot after the other.
+//! Evidence that a run left behind, loaded for the checker.
 //!
-//! What is missing or damaged is kept as such: the checks that need it say *inconclusive*, none takes it for empty.
+//! Data for the whole-run checks is kept in memory in compact form. The calls, the log's commands
+//! and the replicas' records are sorted into [`shards`] and checked one shard at a time.
+//!
+//! Missing or corrupt evidence is recorded as such. A check that needs it is inconclusive; no check
+//! treats it as empty.
 
 mod call;
 pub mod call_timing;

@@ -1,4 +1,4 @@
-//! What is read on a thread of its own, a little ahead of whoever takes it.
+//! Prefetching: reads items on a background thread, a little ahead of the consumer.
 
 use std::sync::mpsc::sync_channel;
 use std::thread::Scope;
@@ -23,7 +23,7 @@ pub fn ahead<'scope, T: Send + 'scope>(
                 room = room.saturating_sub(size(&item).max(1));
                 some.push(item);
             }
-            // Whoever takes them may want no more.
+            // The consumer may have stopped early.
             if some.is_empty() || hand.send(some).is_err() {
                 return;
             }
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_items_are_handed_over_few_at_once() {
+    fn large_items_are_sent_in_small_batches() {
         let sizes = [0, 0, 1, 9, 2, 2, 1];
         let handed: Vec<_> = std::thread::scope(|scope| ahead(scope, 3, sizes.into_iter(), |size| *size).collect());
         assert_eq!(handed, [&[0, 0, 1][..], &[9], &[2, 2], &[1]]);

@@ -1,4 +1,4 @@
-//! Answered reads, sorted by the log index that they are good for, so that the model can be asked as of that index.
+//! Successful reads, sorted by read index, so that the model can be queried at that index.
 
 use std::io;
 
@@ -107,7 +107,7 @@ mod tests {
     use crate::history::ReadAnswer;
 
     #[test]
-    fn of_a_long_log_a_small_part_of_the_reads_is_in_memory_at_once() {
+    fn reads_of_a_long_log_are_loaded_in_small_parts() {
         const LAST_INDEX: u64 = 10_000_000;
         const READS: u64 = 10_000;
         let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! The whole ledger of each replica, sorted into the lots.
+//! Full ledger scan of each replica, sorted into shards.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
@@ -239,7 +239,7 @@ impl Scanned {
 }
 
 fn unreadable(what: &str, name: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("{what} {name} cannot be what the protocol promises"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("{what} {name} violates the protocol"))
 }
 
 #[cfg(test)]
@@ -247,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gap_names_the_node_and_the_cause() {
+    fn gap_names_the_node_and_the_cause() {
         assert_eq!(gap(2, &io::Error::other("it is torn")), "scan of node 2: it is torn");
     }
 }

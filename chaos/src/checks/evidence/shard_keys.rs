@@ -1,7 +1,7 @@
-//! In which lot an order and its payments are.
+//! Assignment of orders and payments to shards.
 //!
-//! An order is anywhere, by its hash, and its payments are with it. Where calls name one payment with two orders, these orders are
-//! judged together, in the first lot.
+//! An order's shard follows from its hash, and its payments go with it. If calls name one payment
+//! with two orders, those orders are checked together, in the first shard.
 
 use std::hash::{BuildHasher, Hash};
 use std::path::Path;

@@ -1,5 +1,6 @@
-//! A run is judged in lots: a lot has everything of some of the orders, and of their payments, so that a check that joins what is
-//! known of an order need not hold all orders at once. What belongs to no order is in the first lot.
+//! Shards of a run. A shard holds everything about a subset of the orders and their payments, so a
+//! check that joins by order never needs all orders in memory. Records without an order are in the
+//! first shard. Neighbouring shards are loaded together, as a group.
 
 use std::io;
 use std::ops::Range;
@@ -88,7 +89,7 @@ coded_enum! {
 /// All lots, in their files.
 pub struct Lots {
     pub count: usize,
-    /// What the parts of the judge sorted, each into a file of its own.
+    /// The output of each sorter, in a file of its own.
     pub pieces: Vec<Sorted<Piece>>,
     /// Each with the node whose replica has it.
     pub scanned: Sorted<(u16, Scanned)>,
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn every_lot_is_in_one_stack_and_has_nothing_of_the_lot_before() {
+    fn every_shard_is_in_one_group_and_starts_empty() {
         let run = tempfile::tempdir().unwrap();
         let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
         let mut orders = Vec::new();

@@ -1,10 +1,12 @@
-//! Values that no memory holds at once, sorted into buckets in a file: written one by one, read back some buckets at a time.
+//! External sort of values that do not fit in memory (Knuth, *The Art of Computer Programming*,
+//! 5.4).
 //!
-//! An external sort (Knuth, *The Art of Computer Programming*, 5.4): what fills a buffer is written as one run, in the order of the buckets.
-//! So neighbouring buckets are read with one long read of each run, which is what counts where the kernel keeps little of the file.
+//! Values are written one by one and read back a few buckets at a time. Each full buffer is written
+//! as one run, in bucket order. Neighbouring buckets therefore take one long read per run, which
+//! matters when little of the file is in the page cache.
 //!
-//! The files lie beside the run while it is judged, and are gone after it. They are this judge's own, so they carry no checksum: who
-//! else judges the run waits.
+//! The files are in the drill's folder during the check and are removed afterwards. Only this
+//! process reads them, so they have no checksum; a second checker of the same folder waits.
 
 use std::fs::File;
 use std::io;
@@ -31,10 +33,7 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Waits for whoever else has it.
-    ///
-    /// # Errors
-    /// It cannot be made.
+    /// Blocks while another checker holds the folder.
     pub fn create(path: PathBuf) -> io::Result<Self> {
         let run = File::open(path.parent().unwrap_or(&path))?;
         run.lock()?;
@@ -233,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_bucket_gives_its_values_back_in_their_order() {
+    fn bucket_returns_its_values_in_order() {
         const VALUES: u64 = 10 * RUN_BYTES as u64;
         let run = tempfile::tempdir().unwrap();
         let scratch = Scratch::create(run.path().join("judging")).unwrap();
@@ -254,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_could_not_be_written_fails_the_whole_sort() {
+    fn failed_write_fails_the_whole_sort() {
         for values in [1, 10 * RUN_BYTES as u64] {
             let mut sorter = Sorter::into_file(File::open("/dev/null").unwrap(), 1);
             (0..values).for_each(|value| sorter.put(0, &value));
@@ -263,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn two_judges_of_one_run_judge_one_after_the_other() {
+    fn two_checkers_of_one_run_take_turns() {
         let run = tempfile::tempdir().unwrap();
         let another = File::open(run.path()).unwrap();
         let scratch = Scratch::create(run.path().join("judging")).unwrap();

@@ -1,4 +1,4 @@
-//! The model's ledger by rows: what each request is answered, and what it leaves behind.
+//! Table tests of the model: the result of each request, and the state that it leaves.
 
 use super::*;
 
@@ -49,7 +49,7 @@ pub(in super::super) fn outcomes(replies: &[Reply]) -> Vec<String> {
 }
 
 #[test]
-fn payments_issue_or_are_owed_back_in_the_order_of_the_protocol() {
+fn payment_outcomes_follow_the_protocol_order() {
     let (ledger, replies) = replayed(&[
         (0, place(1, 2)),
         (0, pay("a", 9, 20_000)),
@@ -86,7 +86,7 @@ fn payments_issue_or_are_owed_back_in_the_order_of_the_protocol() {
 }
 
 #[test]
-fn orders_expire_oldest_first_and_a_late_payment_issues_while_stock_is_left() {
+fn orders_expire_oldest_first_and_late_payment_issues_while_in_stock() {
     let (ledger, replies) = replayed(&[
         (0, place(1, 3)),
         (1, place(2, 2)),
@@ -105,7 +105,7 @@ fn orders_expire_oldest_first_and_a_late_payment_issues_while_stock_is_left() {
 }
 
 #[test]
-fn the_rows_up_to_an_id_end_with_the_last_block_that_has_one_so_low() {
+fn rows_up_to_an_id_stop_at_the_last_matching_block() {
     let (ledger, _) = replayed(&[2, 4, 6, 3, 8].map(|order| (0, place(order, 1))));
     assert_eq!([1, 2, 3, 7, 8].map(|id| ledger.rows_up_to([id; 16])), [0, 2, 4, 4, 5]);
 }
