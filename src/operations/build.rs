@@ -1,14 +1,16 @@
-//! Which build this is. A build with planted bugs says so where nobody can miss it.
+//! Build information: the source revision and the enabled drill features.
+//!
+//! A build with planted bugs identifies itself prominently.
 
 use crate::planted;
 
-/// Of the source this was built from; set by who builds a package, as git is not there for everybody who builds.
+/// Source revision of this build. The packager sets it, because not every build has access to git.
 pub const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
     Some(revision) if !revision.is_empty() => revision,
     _ => "unknown",
 };
 
-/// What makes the binary do other than a release does; nothing in a release.
+/// Lists the features that make this binary behave differently from a release. Empty in a release.
 pub fn features() -> Vec<String> {
     let all = [(cfg!(feature = "drill-controls"), "DRILL-CONTROLS"), (cfg!(feature = "planted-bugs"), "PLANTED-BUGS")];
     let features = all.into_iter().filter(|(is_on, _)| *is_on).map(|(_, name)| name.to_owned());

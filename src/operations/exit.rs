@@ -1,34 +1,35 @@
-//! How a command ends: its exit code, what went wrong, and what to try next.
+//! Exit codes, and the error that a command exits with: its cause and the next step.
 
 use std::fmt;
 
-/// Documented in `cluster-config/README.md`; scripts depend on the numbers.
+/// Exit codes, documented in `docs/cli.md`. Scripts depend on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Code {
     Failed = 1,
     Usage = 2,
-    /// No server took a connection: nothing was sent.
+    /// No server accepted a connection, so nothing was sent.
     Unreachable = 3,
     RefusedForSafety = 5,
-    /// It may have happened.
+    /// The request may have taken effect.
     OutcomeUnknown = 6,
     NotFound = 7,
     TimedOut = 8,
     Configuration = 9,
     Unhealthy = 10,
-    /// Works, but lacks a voter, or can spare none.
+    /// The cluster works, but a voter is missing or no further failure can be tolerated.
     Degraded = 11,
     VerificationFailed = 12,
     /// A node stopped: reading, writing or syncing its disk failed.
     StorageIo = 20,
-    /// A node stopped: what is on its disk is damaged.
+    /// A node stopped: its data is corrupt.
     StorageCorrupt = 21,
-    /// A node cannot use its data directory: locked, of another node, cluster or format.
+    /// A node cannot use its data directory: it is locked, or belongs to another node, cluster or
+    /// format version.
     StorageUnusable = 22,
     /// A node stopped: consensus ended for another reason.
     ConsensusStopped = 23,
-    /// A node ended: it was removed from its cluster.
+    /// A node stopped: it was removed from its cluster.
     Removed = 24,
 }
 

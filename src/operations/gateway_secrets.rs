@@ -1,4 +1,4 @@
-//! The secrets of payment gateways, from their files.
+//! Loader for the secret files of payment gateways.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use crate::limits::GATEWAY_SECRETS_MAX;
 use crate::transport::gateways::{Secret, Secrets};
 
 /// # Errors
-/// Names the key and the file; never shows what is in it.
+/// The error names the key and the file, but never shows the file's contents.
 pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
     let of = |key, file: &Option<_>| file.as_deref().map_or(Ok(Vec::new()), |path| read_file(key, path));
     Ok(Secrets {
@@ -23,7 +23,7 @@ fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
     let secrets: Vec<Secret> = lines.map(Secret::new).collect();
     if secrets.is_empty() || secrets.len() > GATEWAY_SECRETS_MAX {
         let count = secrets.len();
-        return Err(format!("{key}: {shown} must hold 1 to {GATEWAY_SECRETS_MAX} secrets, one a line, holds {count}"));
+        return Err(format!("{key}: {shown} must contain 1 to {GATEWAY_SECRETS_MAX} secrets, one per line, but has {count}"));
     }
     Ok(secrets)
 }
@@ -44,14 +44,14 @@ mod tests {
     }
 
     #[test]
-    fn one_or_two_secrets_are_active_and_comments_are_none() {
+    fn reads_one_or_two_secrets_and_skips_comments() {
         assert_eq!(read_text("# since May\n one \n\n").unwrap().midtrans.len(), 1);
         assert_eq!(read_text("one\ntwo").unwrap().midtrans.len(), 2);
         assert!(read(&none()).unwrap().is_empty());
     }
 
     #[test]
-    fn a_file_with_none_or_too_many_is_refused_without_showing_it() {
+    fn wrong_secret_count_is_rejected_without_leaking_contents() {
         for text in ["", "# nothing", "hush\nhush2\nhush3"] {
             let error = read_text(text).unwrap_err();
             assert!(error.starts_with("gateways.midtrans_keys_file") && error.contains("1 to 2"), "{error}");

@@ -1,7 +1,7 @@
-//! Whether this node should be given calls: one list of named checks behind `/readyz`, `/startupz` and gRPC health.
+//! Readiness checks: one list of named checks behind `/readyz`, `/startupz` and gRPC health.
 //!
-//! `/livez` is not here: it is true as long as the process answers. It never asks for the quorum, so that a cluster without a
-//! leader is not restarted node by node.
+//! `/livez` is not here: it succeeds as long as the process responds. It never depends on the
+//! quorum, so that the nodes of a leaderless cluster are not restarted one by one.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -10,12 +10,12 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::consensus::{NodeStatus, Role};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
-/// How far the process has come, and what it lacks; the node's status tells the rest.
+/// Process state that readiness depends on, in addition to the node's status.
 #[derive(Debug, Default)]
 pub struct Lifecycle {
     is_started: AtomicBool,
     is_stopping: AtomicBool,
-    /// Series that were opened with another key than this process has.
+    /// Series that were opened with a different serial key from the one this process has.
     series_of_other_keys: Mutex<Vec<String>>,
 }
 
@@ -25,12 +25,12 @@ impl Lifecycle {
         self.is_started.store(true, Relaxed);
     }
 
-    /// An orderly stop has begun: new calls should go elsewhere.
+    /// A graceful shutdown has begun: new requests should go to other nodes.
     pub fn stopping(&self) {
         self.is_stopping.store(true, Relaxed);
     }
 
-    /// True if they are others than before.
+    /// Returns true if the list has changed.
     pub fn set_series_of_other_keys(&self, series: Vec<String>) -> bool {
         let mut known = self.series_of_other_keys();
         let is_new = *known != series;
@@ -47,7 +47,7 @@ impl Lifecycle {
 pub struct Check {
     pub name: &'static str,
     pub is_ok: bool,
-    /// Why not; empty if it is.
+    /// Reason for the failure; empty if the check passes.
     pub detail: String,
 }
 
@@ -55,7 +55,7 @@ fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Ch
     Check { name, is_ok, detail: if is_ok { String::new() } else { detail() } }
 }
 
-/// Names of the checks of [`readiness`], for `exclude` and for metrics that are there from the start.
+/// Names of the [`readiness`] checks, for `exclude` and for initialising the metrics.
 pub const READINESS: [&str; 10] =
     ["started", "running", "initialized", "voter", "leader", "applied", "ledger", "disk", "serial_key", "serving"];
 
@@ -69,34 +69,37 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
         check("running", status.fatal.is_none() && status.role != Role::Shutdown, || {
             status.fatal.clone().unwrap_or_else(|| "consensus has stopped".to_owned())
         }),
-        check("initialized", status.initialized, || "waits for `stampede init`".to_owned()),
+        check("initialized", status.initialized, || "waiting for `stampede init`".to_owned()),
         check("voter", status.role != Role::Learner, || {
-            format!("is a learner: `stampede member promote {}` gives it its vote once it has caught up", status.node_id)
+            format!("this node is a learner: run `stampede member promote {}` once it has caught up", status.node_id)
         }),
         check("leader", status.hears_leader, || {
             if status.leads() {
-                "this leader hears no majority"
+                "this leader is not in contact with a majority"
             } else {
-                "no leader is heard, or none that hears this node and a majority"
+                "no contact with a leader that reaches both this node and a majority"
             }
             .to_owned()
         }),
         check("applied", lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
-            format!("{lag} committed entries are not applied, limit {READY_APPLY_LAG_ENTRIES_MAX}")
+            format!("{lag} committed entries are not yet applied; the limit is {READY_APPLY_LAG_ENTRIES_MAX}")
         }),
         check("ledger", status.ledger_differs().is_none(), || {
             let log_index = status.ledger_differs().unwrap_or_default();
             let node_id = status.node_id;
-            format!("most members hold another ledger as of log index {log_index}: `stampede member replace {node_id}`")
+            format!("the ledger differs from the majority's at log index {log_index}: run `stampede member replace {node_id}`")
         }),
-        // Only while others have room: a cluster whose disks are all low goes on taking payments, at all of its nodes.
+        // Fails only while other nodes have space: if all disks are low, every node must keep
+        // accepting payments.
         check("disk", !status.disk_low || status.refuses_new_orders, || {
-            "less room is free than node.disk_floor, and other nodes have more".to_owned()
+            "free disk space is below node.disk_floor, and other nodes have enough".to_owned()
         }),
         check("serial_key", others.is_empty(), || {
-            format!("series {} was opened with another key than serials.key_file has", others.join(", "))
+            format!("series {} was opened with a different key from the one in serials.key_file", others.join(", "))
         }),
-        check("serving", !status.draining && !lifecycle.is_stopping.load(Relaxed), || "is being drained or stopped".to_owned()),
+        check("serving", !status.draining && !lifecycle.is_stopping.load(Relaxed), || {
+            "this node is being drained or stopped".to_owned()
+        }),
     ]
 }
 
@@ -106,7 +109,7 @@ pub mod tests {
     use crate::consensus::MemberStatus;
     use crate::storage::{LogPosition, StateDigest};
 
-    /// A voter of which only the leader knows more.
+    /// A voter, without the details that only the leader knows.
     pub fn member(node_id: u64) -> MemberStatus {
         MemberStatus {
             node_id,
@@ -121,7 +124,7 @@ pub mod tests {
         }
     }
 
-    /// A follower that lacks nothing.
+    /// A follower that passes every check.
     pub fn healthy() -> NodeStatus {
         NodeStatus {
             node_id: 2,
@@ -154,7 +157,7 @@ pub mod tests {
     }
 
     #[test]
-    fn each_thing_that_is_wrong_fails_the_check_of_its_name_alone() {
+    fn each_problem_fails_only_its_own_check() {
         let lifecycle = Lifecycle::default();
         assert_eq!(failing(&healthy(), &lifecycle), ["started"]);
         lifecycle.started();
@@ -185,7 +188,7 @@ pub mod tests {
     }
 
     #[test]
-    fn the_names_are_those_of_the_checks_in_their_order() {
+    fn readiness_names_match_checks_in_order() {
         let names: Vec<&str> = readiness(&healthy(), &Lifecycle::default()).into_iter().map(|check| check.name).collect();
         assert_eq!(names, READINESS);
     }

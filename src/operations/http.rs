@@ -1,4 +1,6 @@
-//! The metrics port: `/metrics`, `/livez`, `/readyz`, `/startupz`. HTTP, read-only, nothing secret.
+//! HTTP server of the metrics port: `/metrics`, `/livez`, `/readyz` and `/startupz`.
+//!
+//! It is read-only and exposes no secrets.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -16,7 +18,7 @@ use super::metrics::{Metrics, Observed};
 
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Until `stop` completes.
+/// Serves until `stop` completes.
 ///
 /// # Errors
 /// The listener failed.
@@ -35,7 +37,7 @@ pub async fn serve<O: Observed>(
 }
 
 async fn page<O: Observed>(State(metrics): State<Arc<Metrics<O>>>) -> Response {
-    // The ledger is read: not on a thread that serves calls.
+    // Rendering reads the ledger, so it must not block a worker thread.
     let rendered = tokio::task::spawn_blocking(move || metrics.render()).await;
     match rendered.map_err(|error| error.to_string()).and_then(|page| page) {
         Ok(page) => ([(header::CONTENT_TYPE, OPENMETRICS), (header::CACHE_CONTROL, "no-store")], page).into_response(),
@@ -48,7 +50,7 @@ async fn readyz<O: Observed>(State(metrics): State<Arc<Metrics<O>>>, Query(query
     answer("readyz", metrics.readiness(), &excluded, query.contains_key("verbose"))
 }
 
-/// Ready once, ready for this probe: only whether the process has come up is asked.
+/// Checks only that the process has started, so it keeps passing once it has passed.
 async fn startupz<O: Observed>(
     State(metrics): State<Arc<Metrics<O>>>,
     Query(query): Query<HashMap<String, String>>,
@@ -57,7 +59,7 @@ async fn startupz<O: Observed>(
     answer("startupz", checks, &[], query.contains_key("verbose"))
 }
 
-/// A failing check is always told; the passing ones only if asked.
+/// Always lists failing checks, and lists passing checks only if `is_verbose`.
 fn answer(probe: &str, checks: Vec<Check>, excluded: &[&str], is_verbose: bool) -> Response {
     let mut text = String::new();
     let mut is_ok = true;

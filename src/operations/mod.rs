@@ -1,6 +1,6 @@
-//! What the people who run stampede touch: configuration, the life of a node process, its metrics and probes, the commands.
+//! Operations layer: configuration, the node's lifecycle, metrics, health probes and the CLI.
 //!
-//! This layer puts the others together and takes them apart again; it holds no rule of the business and none of Raft.
+//! This layer starts and stops the others. It contains no business rules and no Raft logic.
 
 pub mod build;
 pub mod cli;

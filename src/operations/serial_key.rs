@@ -1,4 +1,4 @@
-//! The secret behind the printed codes, from its file.
+//! Loader for the serial key, the secret from which printed codes are derived.
 
 use std::path::Path;
 
@@ -12,18 +12,18 @@ const DEVELOPMENT_MARK: &str = "DEVELOPMENT";
 #[derive(Debug, Clone)]
 pub struct KeyFile {
     pub key: SerialKey,
-    /// It says of itself that it is no secret.
+    /// The file is marked as a development key, which is not secret.
     pub is_for_development: bool,
 }
 
 /// # Errors
-/// The file cannot be read, or is no key; the message never shows what is in it.
+/// The file cannot be read or holds no valid key. The message never shows its contents.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
     let text = std::fs::read_to_string(path).map_err(|error| format!("serials.key_file: cannot read {shown}: {error}"))?;
     let digits: String = text.lines().map(str::trim).filter(|line| !line.starts_with('#')).collect();
     let key = parse(&digits).ok_or_else(|| {
-        format!("serials.key_file: {shown} must hold {} hexadecimal digits, besides lines with #", KEY_BYTES * 2)
+        format!("serials.key_file: {shown} must contain {} hexadecimal digits, not counting # comment lines", KEY_BYTES * 2)
     })?;
     Ok(KeyFile { key: SerialKey::from_bytes(key), is_for_development: text.contains(DEVELOPMENT_MARK) })
 }
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_64_digits_and_comments_beside_it_are_not_read() {
+    fn reads_64_digits_and_skips_comments() {
         let bare = read_text(&"07".repeat(32)).unwrap();
         let marked = read_text(&format!("# DEVELOPMENT only\n{}\n", "07".repeat(32))).unwrap();
         assert_eq!(bare.key.key_check(), marked.key.key_check());
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_refused_without_showing_it() {
+    fn invalid_key_is_rejected_without_leaking_contents() {
         for text in ["", "0707", &"zz".repeat(32), &"07".repeat(33), "é"] {
             let error = read_text(text).unwrap_err();
             assert!(error.contains("64 hexadecimal digits"), "{error}");

@@ -1,7 +1,8 @@
-//! Follows the node's status: counts what only a change shows, and writes a line for each change that matters.
+//! Status watcher: counts leader changes and logs significant changes of the node's status.
 //!
-//! A peer that is away is one line when it has gone and one when it is back, however often it is called in between, and one that is
-//! late is none. The leader tells of its followers, and followers of their leader: nobody else calls anybody.
+//! A peer is logged once when it becomes unreachable and once when it returns, however many
+//! requests fail in between. A peer that is merely late is not logged. The leader reports on its
+//! followers and each follower on the leader, because no other pair of nodes exchanges requests.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -11,33 +12,34 @@ use parking_lot::Mutex;
 
 use crate::consensus::NodeStatus;
 
-/// What was seen since the process started.
+/// State observed since the process started.
 #[derive(Debug)]
 pub struct Seen {
     leader_changes: AtomicU64,
-    /// The other members as configured: until there is a cluster.
+    /// The other configured members, used until the cluster is initialised.
     configured: Vec<u64>,
     others: Mutex<Others>,
 }
 
-/// Who is away, as far as this node can tell.
+/// Reachability of the other nodes, as seen from this one.
 #[derive(Debug, Default)]
 struct Others {
     leads_since: Option<Instant>,
-    /// Since when each of those that are away is; kept while another leads, so that who led meanwhile need not tell.
+    /// When each unreachable peer became unreachable. Kept while another node leads, so that the
+    /// peer is not logged again if this node regains leadership.
     gone: BTreeMap<u64, Instant>,
-    /// Of a follower.
+    /// Set on a follower that has no contact with a leader.
     without_leader: Option<WithoutLeader>,
 }
 
 #[derive(Debug)]
 struct WithoutLeader {
     since: Instant,
-    /// For so long that a line was written.
+    /// The loss has lasted long enough to be logged.
     is_told: bool,
 }
 
-/// What a line is written of.
+/// A change of reachability to log.
 #[derive(Debug, PartialEq, Eq)]
 enum Change {
     Gone { peer: u64 },
@@ -57,7 +59,8 @@ impl Seen {
         self.leader_changes.load(Relaxed)
     }
 
-    /// The other members, with their names as labels: those of the cluster; before there is one, those of the configuration.
+    /// Returns the other members with their metric labels. Before the cluster is initialised, they
+    /// come from the configuration.
     #[must_use]
     pub fn peers(&self, status: &NodeStatus) -> Vec<(u64, String)> {
         let members = status.members.iter().map(|member| member.node_id).filter(|id| *id != status.node_id);
@@ -65,23 +68,24 @@ impl Seen {
         ids.into_iter().map(|id| (id, id.to_string())).collect()
     }
 
-    /// Compares two statuses, the newer last. `answer_within`: how long a follower may take to be heard.
+    /// Logs the changes from `before` to `now`. `answer_within` is how long a peer may be silent
+    /// before it counts as unreachable.
     pub fn note(&self, before: &NodeStatus, now: &NodeStatus, answer_within: Duration) {
         self.note_others(now, answer_within);
         if now.leader != before.leader {
             if now.leader.is_some() {
                 self.leader_changes.fetch_add(1, Relaxed);
             }
-            tracing::info!(event = "leader_changed", leader = now.leader, term = now.term, "the leader is another");
+            tracing::info!(event = "leader_changed", leader = now.leader, term = now.term, "leader changed");
         }
         if now.role != before.role {
-            tracing::info!(event = "role_changed", role = ?now.role, term = now.term, "this node has another role");
+            tracing::info!(event = "role_changed", role = ?now.role, term = now.term, "role changed");
         }
         if now.initialized && !before.initialized {
-            tracing::info!(event = "cluster_made", "the cluster is made: this node has heard of it");
+            tracing::info!(event = "cluster_made", "the cluster is initialised");
         }
         if now.snapshot != before.snapshot {
-            tracing::info!(event = "snapshot", index = now.snapshot.map(|position| position.index), "a snapshot is durable");
+            tracing::info!(event = "snapshot", index = now.snapshot.map(|position| position.index), "snapshot saved");
         }
     }
 
@@ -90,18 +94,18 @@ impl Seen {
         let (leader, term) = (now.leader, now.term);
         for change in changes {
             match change {
-                Change::Gone { peer } => tracing::warn!(event = "peer_gone", peer, term, "a peer does not answer"),
+                Change::Gone { peer } => tracing::warn!(event = "peer_gone", peer, term, "peer is unreachable"),
                 Change::Back { peer, after } => {
-                    tracing::info!(event = "peer_back", peer, term, away_seconds = after.as_secs(), "a peer answers again");
+                    tracing::info!(event = "peer_back", peer, term, away_seconds = after.as_secs(), "peer is reachable again");
                 }
-                Change::LeaderLost => tracing::warn!(event = "leader_lost", leader, term, "no leader is heard"),
+                Change::LeaderLost => tracing::warn!(event = "leader_lost", leader, term, "lost contact with the leader"),
                 Change::LeaderHeard { after } => {
                     tracing::info!(
                         event = "leader_heard",
                         leader,
                         term,
                         away_seconds = after.as_secs(),
-                        "a leader is heard again"
+                        "regained contact with a leader"
                     );
                 }
             }
@@ -121,7 +125,7 @@ impl Others {
             return Some(Change::LeaderHeard { after: at.duration_since(was.since) });
         }
         let without = self.without_leader.get_or_insert(WithoutLeader { since: at, is_told: false });
-        // An election is told by who wins it.
+        // An ordinary election is logged by its winner.
         if without.is_told || at.duration_since(without.since) < answer_within {
             return None;
         }
@@ -134,8 +138,8 @@ impl Others {
             self.leads_since = None;
             return Vec::new();
         }
-        // A new leader has heard nobody yet.
-        let may_tell = at.duration_since(*self.leads_since.get_or_insert(at)) >= answer_within;
+        // A new leader has not been in contact with any follower yet.
+        let may_report = at.duration_since(*self.leads_since.get_or_insert(at)) >= answer_within;
         self.gone.retain(|peer, _| now.members.iter().any(|member| member.node_id == *peer));
         let mut changes = Vec::new();
         for member in now.members.iter().filter(|member| member.node_id != now.node_id) {
@@ -145,7 +149,7 @@ impl Others {
                     changes.push(Change::Back { peer, after: at.duration_since(*since) });
                     self.gone.remove(&peer);
                 }
-                (Some(false), None) if may_tell => {
+                (Some(false), None) if may_report => {
                     changes.push(Change::Gone { peer });
                     self.gone.insert(peer, at);
                 }
@@ -163,7 +167,7 @@ mod tests {
     use crate::operations::health::tests::{healthy, member};
 
     #[test]
-    fn a_leader_is_counted_when_it_becomes_known_and_not_when_it_is_lost() {
+    fn counts_new_leader_but_not_lost_leader() {
         let seen = Seen::new([1, 3]);
         let without = NodeStatus { leader: None, ..healthy() };
         let other = NodeStatus { leader: Some(3), ..healthy() };
@@ -177,14 +181,14 @@ mod tests {
 
     const WITHIN: Duration = Duration::from_secs(1);
 
-    /// Of node 2, as leader of those that it hears or not.
+    /// Status of node 2 as the leader, with the reachability of each member.
     fn leading(heard: &[(u64, bool)]) -> NodeStatus {
         let member = |(node_id, heard): &(u64, bool)| MemberStatus { heard: Some(*heard), ..member(*node_id) };
         NodeStatus { role: Role::Leader, members: heard.iter().map(member).collect(), ..healthy() }
     }
 
     #[test]
-    fn a_peer_is_told_of_once_when_it_goes_and_once_when_it_is_back() {
+    fn peer_is_logged_once_when_lost_and_once_when_back() {
         let (mut others, start) = (Others::default(), Instant::now());
         let mut look = |status: &NodeStatus, seconds| others.look(status, WITHIN, start + Duration::from_secs(seconds));
         let (all, without_3) = (leading(&[(1, true), (2, true), (3, true)]), leading(&[(1, true), (2, true), (3, false)]));
@@ -192,18 +196,18 @@ mod tests {
         assert_eq!(look(&all, 1), []);
         assert_eq!(look(&without_3, 10), [Change::Gone { peer: 3 }]);
         assert_eq!(look(&without_3, 11), []);
-        // While another leads it is not known, and nothing is told twice.
+        // While another node leads, reachability is unknown, and nothing is logged twice.
         assert_eq!(look(&healthy(), 12), []);
         assert_eq!(look(&without_3, 13), []);
         assert_eq!(look(&without_3, 20), []);
         assert_eq!(look(&all, 25), [Change::Back { peer: 3, after: Duration::from_secs(15) }]);
         assert_eq!(look(&without_3, 30), [Change::Gone { peer: 3 }]);
-        assert_eq!(look(&leading(&[(1, true), (2, true)]), 31), [], "who is no member has not come back");
+        assert_eq!(look(&leading(&[(1, true), (2, true)]), 31), [], "a removed member is not reported as back");
         assert_eq!(look(&all, 32), []);
     }
 
     #[test]
-    fn a_leader_that_is_late_or_has_a_successor_is_no_line_and_one_that_stays_away_is_one() {
+    fn only_prolonged_leader_loss_is_logged() {
         let (mut others, start) = (Others::default(), Instant::now());
         let mut look = |status: &NodeStatus, ms| others.look(status, WITHIN, start + Duration::from_millis(ms));
         let without = NodeStatus { hears_leader: false, ..healthy() };

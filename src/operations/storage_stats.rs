@@ -1,6 +1,8 @@
-//! What is too dear, or too likely to wait, to be asked for at each scrape: RocksDB's own figures, the room on the disk, and
-//! whether the ledger's sums agree. It is asked for at intervals on a thread that may wait, and the page shows the last answer
-//! with its age: a disk that hangs makes the answer old, not the page slow.
+//! Cache of storage statistics that are too expensive, or too likely to block, to read on every
+//! scrape: RocksDB's statistics, free disk space and the consistency of the ledger's totals.
+//!
+//! A blocking thread reads them periodically, and `/metrics` shows the last sample with its age. A
+//! hung disk therefore makes the sample stale instead of making the scrape slow.
 
 use std::sync::Arc;
 
@@ -11,16 +13,17 @@ use crate::counters::Counter;
 use crate::domain::invariants::Contradiction;
 use crate::storage::{DiskFigures, StorageError, StoreFigures};
 
-/// One answer.
+/// One sample of the storage statistics.
 #[derive(Debug, Clone, Default)]
 pub struct Answer {
     pub disk: DiskFigures,
     pub log: StoreFigures,
     pub ledger: StoreFigures,
     pub contradictions: Vec<Contradiction>,
-    /// Unix milliseconds; 0 if there was no answer yet.
+    /// Time of the sample in Unix milliseconds; 0 before the first sample.
     pub at_ms: u64,
-    /// Since when each answer has said that there are paid orders without stamps, Unix milliseconds.
+    /// Start of the unbroken run of samples that show paid orders without stamps, in Unix
+    /// milliseconds.
     pub paid_not_issued_since_ms: Option<u64>,
 }
 
@@ -36,12 +39,12 @@ impl Figures {
         self.last.load_full()
     }
 
-    /// Answers so far in which the sums contradicted each other, by how.
+    /// Returns, for each kind of contradiction, the number of samples that showed it.
     pub fn violations(&self) -> impl Iterator<Item = (Contradiction, u64)> + '_ {
         Contradiction::ALL.into_iter().zip(self.violations.iter().map(Counter::get))
     }
 
-    /// Takes an answer. Without one the last stays, and gets old.
+    /// Stores a new sample. On an error, the last sample stays and grows stale.
     pub fn take(&self, asked: Result<Answer, StorageError>) {
         let before = self.last.load();
         let at_ms = clock::unix_ms();
@@ -52,7 +55,7 @@ impl Figures {
                 Answer { at_ms, paid_not_issued_since_ms: since, ..answer }
             }
             Err(error) => {
-                tracing::warn!(event = "figures_missing", %error, "the storage cannot be asked how it does");
+                tracing::warn!(event = "figures_missing", %error, "failed to read storage statistics");
                 return;
             }
         };
@@ -62,7 +65,7 @@ impl Figures {
                 tracing::error!(
                     event = "invariant_violated",
                     invariant = found.name(),
-                    "the ledger's sums contradict each other: `stampede check invariants`"
+                    "the ledger's totals are inconsistent: run `stampede check invariants`"
                 );
             }
         }
@@ -80,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_contradiction_is_counted_each_time_that_it_is_found_under_its_name() {
+    fn contradiction_is_counted_by_kind_in_every_sample() {
         let figures = Figures::default();
         figures.take(Ok(Answer::default()));
         assert_eq!(counted(&figures), []);
@@ -94,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn paid_orders_without_stamps_are_as_old_as_the_first_answer_that_told_of_them() {
+    fn paid_not_issued_age_starts_at_first_sample() {
         let figures = Figures::default();
         let told = || Answer { contradictions: vec![Contradiction::IssuedWithoutPayment], ..Answer::default() };
         figures.take(Ok(told()));
@@ -107,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn without_an_answer_the_last_one_stays_with_its_time() {
+    fn read_error_keeps_last_sample_and_its_time() {
         let figures = Figures::default();
         assert_eq!(figures.last().at_ms, 0);
         let disk = DiskFigures { size_bytes: 10, free_bytes: 4 };

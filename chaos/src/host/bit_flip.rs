@@ -1,11 +1,16 @@
-//! Bits that a disk turned over: bytes of one file of a node that is down, and the same bytes again to mend them.
+//! Disk corruption: flips bits in one file of a stopped node, and flips them back to repair it.
 //!
-//! Which bytes, is drawn. Spared is what no program could tell from a power cut: the end of a journal (a write-ahead log, a manifest),
-//! where a torn record looks like one that was never synced (`src/storage/log.rs` of the system says so); and the write-ahead log of the
-//! ledger, which is not synced and may end anywhere. Everything else must be noticed when it is read. What is mended is only what was
-//! damaged: all that the node wrote meanwhile stays.
+//! The bytes are chosen at random. Regions where corruption is indistinguishable from a power cut
+//! are excluded:
 //!
-//! And what a power cut does leave at the end of a journal: half a record ([`tear`]).
+//! - the tail of a journal (a write-ahead log or a manifest), where a torn record looks like one
+//!   that was never synced (see the node's Raft log store);
+//! - the ledger's write-ahead log, which is not synced and may end anywhere.
+//!
+//! The node must detect any other corruption when it reads it. A repair touches only the corrupted
+//! bytes, so it keeps everything that the node wrote in the meantime.
+//!
+//! [`tear`] simulates what a power cut does leave at the end of a journal: a partial record.
 
 use std::fs::{self, File};
 use std::io;
@@ -14,18 +19,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-/// One bit is turned over in so many bytes, by `choice`: few, so that what is damaged still looks like data.
+/// Possible numbers of corrupted bytes, one bit in each. They are small so that the result still
+/// looks like valid data.
 const SPOTS: [u64; 3] = [1, 2, 4];
-/// Two blocks of a journal: the tail that is spared.
+/// Length of a journal's tail that is never corrupted: two blocks.
 const TAIL_BYTES: u64 = 64 << 10;
-/// A file with less to damage is left alone.
+/// A file with fewer eligible bytes is skipped.
 const DAMAGED_BYTES_MIN: u64 = 1 << 10;
 const TURNED_OVER: u8 = 0x01;
-/// Of a write-ahead log (RocksDB, `db/log_format.h`): no record goes beyond its block, and each begins with checksum (4), length (2), kind (1).
+/// Block size of a write-ahead log (RocksDB, `db/log_format.h`). No record crosses a block
+/// boundary, and each starts with a checksum (4 bytes), a length (2) and a type (1).
 const BLOCK_BYTES: usize = 32 << 10;
 const HEAD_BYTES: usize = 7;
 
-/// Damage to come, or done.
+/// A set of bit flips in one file, planned or applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damage {
     file: PathBuf,
@@ -33,7 +40,8 @@ pub struct Damage {
 }
 
 impl Damage {
-    /// Drawn by `choice` among the files of a database, and its write-ahead logs if they are synced. `None`: there is nothing yet that could be damaged.
+    /// Uses `choice` to pick bytes among the files of a database, including its write-ahead logs if
+    /// they are synced. Returns `None` if no file is large enough yet.
     ///
     /// # Errors
     /// The folder cannot be read.
@@ -48,7 +56,7 @@ impl Damage {
                 files.push((name, entry.metadata()?.len().saturating_sub(tail)));
             }
         }
-        // The directory has no order of its own.
+        // Directory order is arbitrary.
         files.sort();
         files.retain(|(_, bytes)| *bytes >= DAMAGED_BYTES_MIN);
         let nth = (choice as usize).checked_rem(files.len());
@@ -66,29 +74,30 @@ impl Damage {
         &self.file
     }
 
-    /// Turns the bytes over; twice, they are as they were. A file that is gone has nothing to mend.
+    /// Flips the bits. A second call restores them. A deleted file needs no repair.
     ///
     /// # Errors
     /// It cannot be read or written.
     pub fn turn_over(&self) -> anyhow::Result<()> {
-        let told = || self.file.display().to_string();
+        let path = || self.file.display().to_string();
         let file = match File::options().read(true).write(true).open(&self.file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            opened => opened.with_context(told)?,
+            opened => opened.with_context(path)?,
         };
         for at in &self.at {
             let mut byte = [0];
-            file.read_exact_at(&mut byte, *at).with_context(told)?;
-            file.write_all_at(&[byte[0] ^ TURNED_OVER], *at).with_context(told)?;
+            file.read_exact_at(&mut byte, *at).with_context(path)?;
+            file.write_all_at(&[byte[0] ^ TURNED_OVER], *at).with_context(path)?;
         }
-        file.sync_all().with_context(told)
+        file.sync_all().with_context(path)
     }
 }
 
-/// Lets the newest write-ahead log of a database end in a record of which `choice` says how much is there. Nothing that it has is changed.
+/// Appends a partial record, whose length depends on `choice`, to the newest write-ahead log of a
+/// database. Existing bytes are unchanged.
 ///
 /// # Errors
-/// There is none, or it cannot be read or written.
+/// There is no write-ahead log, or it cannot be read or written.
 pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
     let files = fs::read_dir(database)?.flatten().map(|entry| entry.path());
     let newest = files.filter(|path| path.extension().is_some_and(|kind| kind == "log")).max().context("no write-ahead log")?;
@@ -97,7 +106,7 @@ pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
     Ok(file.sync_all()?)
 }
 
-/// What goes behind it; nothing if it is torn already.
+/// Returns the bytes to append; none if the journal is already torn.
 fn torn_end(journal: &[u8], choice: u32) -> Vec<u8> {
     let block = &journal[journal.len() / BLOCK_BYTES * BLOCK_BYTES..];
     let mut whole = 0;
@@ -108,7 +117,7 @@ fn torn_end(journal: &[u8], choice: u32) -> Vec<u8> {
         return Vec::new();
     }
     let left = BLOCK_BYTES - whole;
-    // Where no head fits, the block is filled up.
+    // If no header fits, pad the block.
     let (filler, bytes) = if left < HEAD_BYTES { (left, BLOCK_BYTES) } else { (0, left) };
     let [low, high, ..] = (bytes - HEAD_BYTES).to_le_bytes();
     let mut record = vec![0x5a; bytes];
@@ -130,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_is_torn_once_wherever_in_its_block_it_ends() {
+    fn journal_is_torn_once_at_any_block_offset() {
         for (left, choice) in [0, 3, 7, 8, 500].into_iter().flat_map(|left| [0, 6, 498, u32::MAX].map(|choice| (left, choice)))
         {
             let mut journal = vec![1; BLOCK_BYTES - left];
@@ -141,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_turned_over_twice_is_as_it_was() {
+    fn flipping_twice_restores_the_file() {
         let folder = folder(&[("000012.sst", 50_000)]);
         let damage = Damage::draw(folder.path(), true, 99_991).unwrap().unwrap();
         let bytes = || fs::read(damage.file()).unwrap();
@@ -154,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_write_ahead_log_is_spared() {
+    fn tail_of_write_ahead_log_is_skipped() {
         let wal = usize::try_from(TAIL_BYTES + 2 * DAMAGED_BYTES_MIN).unwrap();
         let folder = folder(&[("000010.log", wal)]);
         for choice in 0..2_000 {
@@ -164,14 +173,14 @@ mod tests {
     }
 
     #[test]
-    fn a_write_ahead_log_that_is_not_synced_is_spared_whole() {
+    fn unsynced_write_ahead_log_is_skipped() {
         let folder = folder(&[("000010.log", 300_000)]);
         assert!(Damage::draw(folder.path(), true, 5).unwrap().is_some());
         assert_eq!(Damage::draw(folder.path(), false, 5).unwrap(), None);
     }
 
     #[test]
-    fn small_files_and_those_that_hold_no_data_are_left_alone() {
+    fn small_and_non_data_files_are_skipped() {
         let folder = folder(&[("LOG", 90_000), ("CURRENT", 16), ("000003.sst", 100), ("000004.log", 60_000)]);
         assert_eq!(Damage::draw(folder.path(), true, 3).unwrap(), None);
     }

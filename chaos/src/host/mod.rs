@@ -1,4 +1,5 @@
-//! Changes that a drill makes to its machine (disks, networks, resource limits), and their undoing.
+//! Changes that a drill makes to its machine (disks, networks, resource limits), and how to undo
+//! them.
 
 pub mod bit_flip;
 pub mod disk;

@@ -1,15 +1,17 @@
-//! Takes back what the tool did when the tool died without doing so itself.
+//! Watchdog process that undoes a run's changes if the tool dies.
 //!
-//! A small process of its own, in a process group of its own, that reads a pipe from the tool. When the pipe closes, for whatever
-//! reason, it heals what the run's undo journal has left: it kills the nodes, thaws, unmounts. A process that was started and is not
-//! in the journal yet is found by the folder that it names; and a node stops by itself, too, because its standard input closes with
-//! the tool.
+//! It runs in its own process group and reads a pipe from the tool. When the pipe closes, for any
+//! reason, it executes the pending steps of the undo journal: it thaws, kills the nodes and
+//! unmounts. A process that is not yet in the journal is found by the run folder in its command
+//! line. A node also exits by itself, because its standard input closes with the tool.
 //!
-//! Over the pipe it is told of each freeze before it is made, and thaws it when its time is over, also while the tool lives: whoever
-//! writes to a frozen file system waits and cannot be killed, and the tool itself may come to be one of them. It answers when it is
-//! armed, and the tool freezes only then.
+//! The tool announces each freeze over the pipe, and freezes only after the watchdog has
+//! acknowledged it. The watchdog thaws the file system when the time is up, even while the tool is
+//! alive: a process that writes to a frozen file system blocks and cannot be killed, and that
+//! process could be the tool itself.
 //!
-//! Nothing but the pipe ends it: who cancels a job sends SIGTERM to all processes of it, and the tool may die of that.
+//! Only the closing of the pipe ends the watchdog. Cancelling a job sends SIGTERM to all of its
+//! processes, and that may kill the tool.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -40,7 +42,7 @@ enum Word {
     Thawed { at: PathBuf },
 }
 
-/// To each word, and when it is there, the watchdog says one of these.
+/// The watchdog sends one of these at startup and in response to each request.
 const DONE: u8 = b'+';
 const FAILED: u8 = b'-';
 
@@ -49,10 +51,11 @@ const FAILED: u8 = b'-';
 pub struct Watchdog(Arc<Mutex<(ChildStdin, ChildStdout)>>);
 
 impl Watchdog {
-    /// It is there, and out of reach of signals, when this returns. `cluster_file`: of nodes that run already.
+    /// Starts the watchdog, and returns once it is running with signals blocked. `cluster_file`
+    /// describes an external cluster.
     ///
     /// # Errors
-    /// The tool cannot be started, or does not say that it is there.
+    /// The process cannot be started, or does not report that it is ready.
     pub fn start(tool: &Path, run_folder: &Path, cluster_file: Option<&Path>) -> io::Result<Self> {
         let mut child = Command::new(tool)
             .arg(COMMAND)
@@ -64,18 +67,18 @@ impl Watchdog {
             // Out of reach of the Ctrl-C that ends the tool.
             .process_group(0)
             .spawn()?;
-        let pipe = child.stdin.take().expect("asked for above");
-        let mut answers = child.stdout.take().expect("asked for above");
+        let pipe = child.stdin.take().expect("stdin is piped");
+        let mut answers = child.stdout.take().expect("stdout is piped");
         // Reaps it: it ends by itself when the pipe closes.
         std::thread::Builder::new().name("watchdog".into()).spawn(move || child.wait())?;
         hear(&mut answers)?;
         Ok(Self(Arc::new(Mutex::new((pipe, answers)))))
     }
 
-    /// Before the freeze: it is thawed after `at_most`, whatever happens.
+    /// Asks the watchdog to thaw `at` after `at_most`, whatever happens. Call it before freezing.
     ///
     /// # Errors
-    /// The watchdog is gone, or cannot: then it must not be frozen.
+    /// The watchdog has exited or cannot guard the mount, so it must not be frozen.
     pub fn will_freeze(&self, at: &Path, at_most: Duration) -> io::Result<()> {
         let at_most_ms = u64::try_from(at_most.as_millis()).unwrap_or(u64::MAX);
         self.tell(&Word::WillFreeze { at: at.to_owned(), at_most_ms })
@@ -99,20 +102,21 @@ impl Watchdog {
 fn hear(answers: &mut impl Read) -> io::Result<()> {
     let mut answer = [0];
     answers.read_exact(&mut answer)?;
-    if answer == [DONE] { Ok(()) } else { Err(io::Error::other("the watchdog cannot do it")) }
+    if answer == [DONE] { Ok(()) } else { Err(io::Error::other("the watchdog reported a failure")) }
 }
 
-/// The watchdog's own process: reads until the pipe closes, then heals the run, also by commands that are `confirmed`.
+/// Entry point of the watchdog process. Reads requests until the pipe closes, and then heals the
+/// run, including the `confirmed` commands.
 ///
 /// # Errors
 /// The run's undo journal cannot be read.
 pub fn run(pipe: impl BufRead, mut answers: impl Write, run_folder: &Path, confirmed: &Confirmed) -> anyhow::Result<()> {
-    // A tool that is gone hears nothing, and the pipe is closed then.
+    // A write fails only if the tool has exited, and then the pipe is closed too.
     let mut answer = |answer| drop(answers.write_all(&[answer]).and_then(|()| answers.flush()));
     let ignored = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP].into_iter().collect::<SigSet>().thread_block();
     answer(if ignored.is_ok() { DONE } else { FAILED });
     let mut frozen = BTreeMap::new();
-    // A line that it cannot read is the tool's end, too.
+    // An unreadable line also means that the tool has exited.
     for word in pipe.lines().map_while(Result::ok).map_while(|line| serde_json::from_str(&line).ok()) {
         match word {
             Word::WillFreeze { at, at_most_ms } => match Thaw::after(&at, Duration::from_millis(at_most_ms)) {
@@ -128,12 +132,12 @@ pub fn run(pipe: impl BufRead, mut answers: impl Write, run_folder: &Path, confi
             }
         }
     }
-    // With them go their hands on what is to be unmounted.
+    // Close the handles that would keep the mounts busy.
     drop(frozen);
     undo::heal(run_folder, limits::ORPHANS_SHOWN, confirmed).map(drop)
 }
 
-/// A file system that will be thawed, unless this is dropped before.
+/// A timer that thaws a file system unless it is dropped first.
 struct Thaw {
     /// Taken on drop.
     waits: Option<(Sender<()>, JoinHandle<()>)>,
@@ -142,13 +146,13 @@ struct Thaw {
 impl Thaw {
     fn after(at: &Path, at_most: Duration) -> io::Result<Self> {
         let at = at.to_owned();
-        // Held open: as long as it is, the mount can be reached by this path, and thawed.
+        // While this is open, the mount stays reachable at this path and can be thawed.
         let mount = File::open(&at)?;
         let (dropped, waits) = channel();
         let thread = std::thread::Builder::new().name("thaw".into()).spawn(move || {
-            // Again and again: the freeze itself may come late.
+            // Repeat, because the freeze itself may happen late.
             while waits.recv_timeout(at_most) == Err(RecvTimeoutError::Timeout) {
-                // There is nobody to tell; the heal tries again.
+                // The error cannot be reported here. The heal retries.
                 let _failed = disk::thaw(&at);
             }
             drop(mount);
@@ -173,7 +177,7 @@ mod tests {
     use crate::host::undo::{Identity, Journal, Undo};
 
     #[test]
-    fn a_freeze_that_it_cannot_guard_is_told_and_keeps_it_from_nothing() {
+    fn unguardable_freeze_is_reported_and_run_is_still_healed() {
         let folder = tempfile::tempdir().unwrap();
         let mut orphan = Command::new("sleep").arg("600").current_dir(folder.path()).spawn().unwrap();
         let journal = Journal::create(folder.path()).unwrap();

@@ -1,4 +1,4 @@
-//! Where values come from, and which of them wins.
+//! Configuration sources (files, environment variables, flags) and their precedence.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,28 +11,30 @@ use super::schema::{KEYS, Key, SECTIONS};
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
 
-/// Before a section's name in a variable: `STAMPEDE_RAFT__HEARTBEAT` is `raft.heartbeat`.
+/// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 /// Between section and field.
 const ENVIRONMENT_SEPARATOR: &str = "__";
-/// Variables with our prefix that are no keys of a node: of the commands, the build, the tests.
+/// Variables with the same prefix that are not configuration keys. The CLI, the build and the tests
+/// use them.
 const OTHER_VARIABLES: [&str; 10] =
     ["SERVER", "ADMIN", "WEBHOOK", "JOIN", "REVISION", "SIM_SEED", "SIM_TRACE", "CRASH_POINT", "CRASH_TEST_DIR", "PLANTED_BUG"];
-/// In the names of variables that Kubernetes sets for each service beside it, one named `stampede` among them.
+/// Fragments of the variable names that Kubernetes sets for each service in the pod's namespace,
+/// including a service named `stampede`.
 const KUBERNETES_MARKS: [&str; 3] = ["SERVICE_HOST", "SERVICE_PORT", "PORT_"];
 
-/// What to read, in this order; the later wins, key by key.
+/// Configuration sources in reading order. For each key, the last source wins.
 #[derive(Debug, Clone, Default)]
 pub struct Sources {
     pub files: Vec<PathBuf>,
-    /// Names and values; other programs' variables are passed over.
+    /// Names and values. Variables of other programs are ignored.
     pub environment: Vec<(String, String)>,
     /// `section.field=value`
     pub flags: Vec<String>,
 }
 
 impl Sources {
-    /// Files and flags of a command line, and this process's environment.
+    /// Combines the files and flags of a command line with the environment of this process.
     #[must_use]
     pub fn of_process(files: Vec<PathBuf>, flags: Vec<String>) -> Self {
         let environment = std::env::vars_os()
@@ -42,7 +44,7 @@ impl Sources {
     }
 }
 
-/// Where a value stands.
+/// The source that set a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
     Default,
@@ -68,7 +70,7 @@ pub(super) struct Values {
 }
 
 impl Values {
-    /// Of a key of the schema, once [`Self::fill_defaults`] went well.
+    /// Returns the value of a schema key. [`Self::fill_defaults`] must have succeeded.
     pub(super) fn get(&self, name: &str) -> &Value {
         &self.by_key.get(name).expect("every key of the schema has a value after fill_defaults").0
     }
@@ -90,9 +92,7 @@ impl Values {
             }
             match key.kind.default_value() {
                 Some(value) => drop(self.by_key.insert(key.name, (value, Origin::Default))),
-                None => {
-                    problems.push(format!("{} is missing: {} expected, and it has no default", key.name, key.kind.describe()))
-                }
+                None => problems.push(format!("{} is missing and has no default: expected {}", key.name, key.kind.describe())),
             }
         }
         if problems.is_empty() { Ok(()) } else { Err(ConfigError { problems }) }
@@ -119,7 +119,7 @@ fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     let table = match std::fs::read_to_string(path) {
         Ok(text) => match text.parse::<toml::Table>() {
             Ok(table) => table,
-            Err(error) => return problems.push(format!("{shown} is no TOML: {error}")),
+            Err(error) => return problems.push(format!("{shown} is not valid TOML: {error}")),
         },
         Err(error) => return problems.push(format!("cannot read {shown}: {error}")),
     };
@@ -153,7 +153,7 @@ fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
         let is_of_kubernetes = rest.ends_with("PORT") || KUBERNETES_MARKS.iter().any(|mark| rest.contains(mark));
         if !OTHER_VARIABLES.contains(&rest) && !is_of_kubernetes {
-            problems.push(format!("unknown variable {variable}; the nearest is {}", nearest_variable(rest)));
+            problems.push(format!("unknown variable {variable}; the closest match is {}", nearest_variable(rest)));
         }
         return;
     };
@@ -164,7 +164,7 @@ fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut
 fn read_flag(flag: &str, values: &mut Values, problems: &mut Vec<String>) {
     match flag.split_once('=') {
         Some((name, text)) => read_one(name.trim(), text.trim(), Origin::Flag, values, problems),
-        None => problems.push(format!("--set {flag}: section.field=value expected")),
+        None => problems.push(format!("--set {flag}: expected section.field=value")),
     }
 }
 
@@ -182,28 +182,14 @@ fn find(name: &str) -> Option<&'static Key> {
     KEYS.iter().find(|key| key.name == name)
 }
 
-/// What was probably meant: the name of a key's variable that takes the fewest changes.
+/// Suggests the configuration variable with the smallest edit distance.
 fn nearest_variable(rest: &str) -> String {
     let variables = KEYS.iter().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
-    let nearest = variables.min_by_key(|variable| changes_between(variable, rest)).unwrap_or_default();
+    let nearest = variables.min_by_key(|variable| strsim::levenshtein(variable, rest)).unwrap_or_default();
     format!("{ENVIRONMENT_PREFIX}{nearest}")
 }
 
-/// Bytes put in, left out or replaced to make one text of the other (Levenshtein).
-fn changes_between(one: &str, other: &str) -> usize {
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (above, a) in (1..).zip(one.bytes()) {
-        let mut diagonal = std::mem::replace(&mut row[0], above);
-        for (at, b) in (1..).zip(other.bytes()) {
-            let replaced = diagonal + usize::from(a != b);
-            diagonal = row[at];
-            row[at] = replaced.min(diagonal + 1).min(row[at - 1] + 1);
-        }
-    }
-    row[other.len()]
-}
-
-/// Names the keys of that section: a slip of the pen is seen at once.
+/// Reports an unknown key and lists the keys of its section, so that a typo is easy to spot.
 fn unknown(name: &str, origin: &Origin) -> String {
     let section = name.split_once('.').map_or(name, |(section, _)| section);
     let fields: Vec<&str> = KEYS
@@ -218,7 +204,8 @@ fn unknown(name: &str, origin: &Origin) -> String {
     format!("unknown key {name} in {origin}; [{section}] has {}", fields.join(", "))
 }
 
-/// A field's type from its value; the schema pairs each field with a kind that makes this value.
+/// Converts a [`Value`] to a field's type. The schema pairs each field with a kind that produces
+/// the matching variant.
 pub(super) trait FromValue: Sized {
     fn from_value(value: &Value) -> Self;
 }
@@ -229,7 +216,7 @@ macro_rules! from_value {
             fn from_value(value: &Value) -> Self {
                 match value {
                     $pattern => $result,
-                    other => unreachable!("the schema gives this field another kind: {other:?}"),
+                    other => unreachable!("the schema gives this field a different kind: {other:?}"),
                 }
             }
         } )*

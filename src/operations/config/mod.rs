@@ -1,10 +1,11 @@
-//! What a node is told before it starts: files, then `STAMPEDE_*` variables, then flags; the later wins, key by key.
+//! Node configuration, read from files, then `STAMPEDE_*` variables, then flags. For each key, the
+//! last source wins.
 //!
-//! Each key stands once, in `schema`, with its type, default, bounds and the text that `config print` shows. A key that is
-//! not there is an error that names it and where it was found; so is a value out of its bounds. All problems are reported,
-//! not only the first.
+//! `schema` defines each key once, with its type, default, bounds and the text that `config print`
+//! shows. An unknown key or an out-of-bounds value is an error that names the key and its source.
+//! All problems are reported, not only the first.
 //!
-//! Not here: what must be equal on all nodes for ever. That is replicated, not configured.
+//! Settings that must always be identical on all nodes are replicated, not configured.
 
 mod check;
 mod layers;
@@ -22,7 +23,7 @@ pub use schema::{Advertise, Cluster, Config, Gateways, Listen, Log, Node, Raft, 
 pub use size::Size;
 pub use value::{LogFormat, LogLevel, MemberAddresses};
 
-/// Everything that is wrong with a configuration.
+/// All problems found in a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", .problems.join("\n"))]
 pub struct ConfigError {
@@ -35,24 +36,24 @@ impl From<String> for ConfigError {
     }
 }
 
-/// A checked configuration, and where each value came from.
+/// A validated configuration, with the source of each value.
 #[derive(Debug, Clone)]
 pub struct Loaded {
     pub config: Config,
     values: layers::Values,
-    /// Allowed, but worth a line in the log.
+    /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
 }
 
 impl Loaded {
-    /// Those in which at least one value stands that is in force.
+    /// Returns the files that supply at least one effective value.
     #[must_use]
     pub fn files(&self) -> BTreeSet<PathBuf> {
         self.values.files()
     }
 }
 
-/// Reads, merges and checks.
+/// Reads, merges and validates the sources.
 ///
 /// # Errors
 /// Each problem names the key, the limit, and the file, variable or flag at fault.

@@ -1,12 +1,12 @@
-//! The configuration as text: the reference, and what is in effect.
+//! TOML output: the reference of all keys, and the effective configuration.
 
 use std::fmt::Write as _;
 
 use super::Loaded;
 use super::schema::{KEYS, Key, SECTIONS};
 
-/// Every key with its meaning, bounds and default; a valid file but for the keys that have no default, which are commented
-/// out.
+/// Returns every key with its description, bounds and default. The result is a valid file, except
+/// that keys without a default are commented out.
 #[must_use]
 pub fn reference() -> String {
     print(|key, text| {
@@ -22,11 +22,11 @@ pub fn reference() -> String {
     })
 }
 
-/// What a node started like this would use; a valid file.
+/// Returns the effective configuration as a valid file.
 #[must_use]
 pub fn effective(loaded: &Loaded, show_origin: bool) -> String {
     print(|key, text| {
-        let (value, origin) = loaded.values.with_origin(key.name).expect("loaded means that every key has a value");
+        let (value, origin) = loaded.values.with_origin(key.name).expect("a loaded configuration has a value for every key");
         let _ = write!(text, "{} = {}", field(key), value.print());
         let _ = if show_origin { writeln!(text, "  # {origin}") } else { writeln!(text) };
     })

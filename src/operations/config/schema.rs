@@ -1,7 +1,8 @@
-//! Every key, once: name, kind, default, bounds, and the words that `config print` shows.
+//! Configuration schema: the name, kind, default, bounds and description of every key.
 //!
-//! The macro makes of each section a struct with typed fields and a list of [`Key`]s, so that the documentation, the reader
-//! and the fields cannot drift apart.
+//! The macro generates a struct with typed fields and a list of [`Key`]s from each section, so the
+//! documentation, the parser and the fields cannot drift apart. `config print` shows the doc
+//! comments below.
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::path::PathBuf;
@@ -65,130 +66,165 @@ const MINUTE_MS: u64 = 60_000;
 sections! {
     /// This node.
     node: Node {
-        /// Which of `cluster.members` this node is; 0, of a node that joins by a token: what the cluster says and the data directory keeps.
-        /// Never give an id to another node, nor to this one after its disk was lost.
-        /// If wrong: the node refuses a data directory that is another id's (exit code 22).
+        /// Id of this node in `cluster.members`. Use 0 on a node that joins with a token: the
+        /// cluster assigns the id, and the data directory stores it.
+        /// Never reuse an id, either for another node or for this one after it has lost its disk.
+        /// If wrong: the node refuses a data directory that belongs to another id (exit code 22).
         id: u64 = Kind::Integer { default: Some(0), min: 0, max: limits::NODE_ID_MAX };
-        /// For people, in logs and metrics; empty is `node-` and the id.
-        /// If wrong: nothing breaks; two nodes of one name are hard to tell apart.
+        /// Display name in logs and metrics. If empty, it is `node-` followed by the id.
+        /// If wrong: nothing breaks, but two nodes with the same name are hard to tell apart.
         name: String = Kind::Name { default: "", chars_max: limits::NODE_NAME_CHARS_MAX };
-        /// Where everything it must not forget is kept: identity, log, ledger, snapshots.
-        /// If wrong: in an empty one a member takes no part, and has to be replaced; on a disk that lies about syncs, orders can be lost.
+        /// Directory for all durable state: identity, Raft log, ledger and snapshots.
+        /// If wrong: a member with an empty directory cannot take part and must be replaced. A disk
+        /// that acknowledges syncs it has not completed can lose orders.
         data_dir: PathBuf = Kind::Path;
-        /// Threads that serve the clients' and gateways' calls; 0 is one for each core. (Consensus has half as many as there are cores.)
-        /// If wrong: with too few, calls wait while cores are idle; with many more than cores, consensus waits for one.
+        /// Number of threads that serve client and gateway requests; 0 means one per core.
+        /// (Consensus has its own threads, half as many as there are cores.)
+        /// If wrong: with too few, requests wait while cores are idle. With many more than there
+        /// are cores, consensus waits for CPU time.
         worker_threads: u64 = Kind::Integer { default: Some(0), min: 0, max: 1_024 };
-        /// Room that the disk of `data_dir` must have free for new orders. A leader with less hands over; when fewer than a majority of the
-        /// voters have it, new orders are refused (DISK_LOW) until there is a quarter more, and what is ordered goes on being paid and
-        /// stamped. "0B": orders are taken until the disk is full, which ends the node.
-        /// If wrong: too small, and the node ends with orders unpaid; larger than the disk, and no order is ever taken.
+        /// Minimum free space on the disk of `data_dir` for accepting new orders. A leader with
+        /// less transfers leadership. If no majority of the voters has this much, new orders are
+        /// rejected (DISK_LOW) until free space is 25% above the floor; existing orders can still
+        /// be paid and stamped. With "0B", orders are accepted until the disk is full and the node
+        /// exits.
+        /// If wrong: if too small, the node exits while orders are still unpaid. If larger than the
+        /// disk, no order is ever accepted.
         disk_floor: Size = Kind::Size { default: Size::of(limits::DISK_FLOOR_BYTES_DEFAULT), max: Size::of(limits::DISK_FLOOR_BYTES_MAX) };
-        /// How long an orderly stop may take: leadership handed over, calls in flight answered, stores flushed.
-        /// If wrong: too short, and calls in flight end unknown; longer than the supervisor waits, and it kills the node.
+        /// Time limit for a graceful shutdown: transferring leadership, completing in-flight
+        /// requests and flushing the stores.
+        /// If wrong: if too short, in-flight requests end with an unknown outcome. If longer than
+        /// the supervisor's stop timeout, the supervisor kills the node.
         shutdown_timeout: Duration = millis(10_000, 100, 10 * MINUTE_MS);
     }
 
-    /// The cluster that `stampede init` makes. Afterwards the members are in the log, and the list here is not asked but for `dial`.
+    /// The cluster that `stampede init` creates. After that, membership is stored in the Raft log,
+    /// and only `dial` is read from the list here.
     cluster: Cluster {
-        /// For people; commands that destroy will ask for it. `init` may be given another.
-        /// If wrong: nothing breaks, but the name that `init` took stays for ever.
+        /// Display name. Destructive commands ask for it as confirmation. `init` can override it.
+        /// If wrong: nothing breaks, but the name cannot be changed after `init`.
         name: String = Kind::Name { default: "stampede", chars_max: limits::CLUSTER_NAME_CHARS_MAX };
-        /// All members, this node among them unless it joins by a token; equal on all nodes but for `dial`, where this node calls a peer
-        /// that it cannot reach at its `peer` address.
-        /// If wrong: `init` refuses members that it cannot reach; a wrong `client` sends callers to where no leader is.
+        /// All members, including this node unless it joins with a token. The list is the same on
+        /// all nodes except for `dial`, the address that this node uses for a peer that it cannot
+        /// reach at its `peer` address.
+        /// If wrong: `init` fails if it cannot reach a member. A wrong `client` address redirects
+        /// clients to an address where there is no leader.
         members: Vec<MemberAddresses> = Kind::Members;
     }
 
-    /// Addresses to listen on. Not beyond loopback unless `security.insecure` is set.
+    /// Listen addresses. They must be loopback addresses unless `security.insecure` is set.
     listen: Listen {
-        /// Portals and gateways, gRPC.
-        /// If wrong: portals find nobody. On any address that is taken, here and below, the node does not start.
+        /// Client API for portals and gateways (gRPC).
+        /// If wrong: portals cannot connect. If any address in this section is already in use, the
+        /// node does not start.
         client: SocketAddr = loopback(7700);
-        /// The other nodes, gRPC.
-        /// If wrong: the node hears no leader, and the cluster has one voter less.
+        /// Raft traffic from the other nodes (gRPC).
+        /// If wrong: the leader cannot reach this node, and the cluster has one voter fewer.
         peer: SocketAddr = loopback(7701);
-        /// Notices of payment gateways, HTTP. Opened only if `gateways` names a secret.
-        /// If wrong: gateways are not heard, and buyers who have paid wait for their stamps until a notice comes again.
+        /// Webhook notifications from payment gateways (HTTP). Opened only if `gateways` configures
+        /// a secret.
+        /// If wrong: notifications do not arrive, and buyers who have paid wait for their stamps
+        /// until one is redelivered.
         webhook: SocketAddr = loopback(7702);
-        /// Operators, gRPC.
-        /// If wrong: whoever reaches it can remove members and settle refunds: keep it off the clients' network.
+        /// Admin API for operators (gRPC).
+        /// If wrong: anyone who can reach it can remove members and settle refunds. Keep it off the
+        /// client network.
         admin: SocketAddr = loopback(7703);
-        /// Metrics and probes, HTTP.
-        /// If wrong: Prometheus and load balancers take the node for down.
+        /// Metrics and health probes (HTTP).
+        /// If wrong: Prometheus and load balancers consider the node down.
         metrics: SocketAddr = loopback(9464);
     }
 
-    /// Where others reach a node that joins by a token; of others `cluster.members` says it. Empty is where it listens.
+    /// Addresses at which a node that joins with a token is reached. Other nodes take theirs from
+    /// `cluster.members`. If empty, the listen address is used.
     advertise: Advertise {
-        /// Of the clients' listener.
-        /// If wrong: callers are sent to where no leader is.
+        /// Advertised address of the client listener.
+        /// If wrong: clients are redirected to an address where there is no leader.
         client: String = Kind::OptionalAddress;
-        /// Of the peers' listener.
-        /// If wrong: the leader does not reach the node, which stays a learner.
+        /// Advertised address of the peer listener.
+        /// If wrong: the leader cannot reach the node, which stays a learner.
         peer: String = Kind::OptionalAddress;
     }
 
-    /// Consensus. Times are for one data centre; give the same to all nodes.
+    /// Consensus. The default timings suit a single data centre. Use the same values on all nodes.
     raft: Raft {
-        /// How often a leader without work tells that it is there.
-        /// If wrong: an answer may take three quarters of it; if the round trip is longer, leaders lose their office.
+        /// Interval between the heartbeats of an idle leader.
+        /// If wrong: a heartbeat times out after three quarters of this interval. If the round trip
+        /// takes longer, leaders step down.
         heartbeat: Duration = millis(30, 1, 10_000);
-        /// A follower that hears nothing for a random time between this and the next starts an election.
-        /// If wrong: too short, and each pause of a machine or of the network is an election.
+        /// Lower bound of the election timeout. A follower starts an election after it has heard
+        /// nothing from the leader for a random time between this and `election_timeout_max`.
+        /// If wrong: if too short, every pause of a machine or of the network causes an election.
         election_timeout_min: Duration = millis(100, 5, MINUTE_MS);
-        /// Also the leader's lease. The pause after a leader dies is about this plus the random time.
-        /// If wrong: too near the least, and votes are split; too long, and orders stand still for as long.
+        /// Upper bound of the election timeout, and the length of the leader lease. After a leader
+        /// dies, writes pause for about this long plus the random timeout.
+        /// If wrong: if too close to the lower bound, votes are split. If too long, orders stall
+        /// for that long when a leader dies.
         election_timeout_max: Duration = millis(150, 5, 2 * MINUTE_MS);
-        /// A snapshot is built each time so many entries were applied since the last.
-        /// If wrong: too few, and writes wait for flush after flush; too many, and the log fills the disk.
+        /// Number of applied entries between two snapshots.
+        /// If wrong: with too few, writes wait for frequent flushes. With too many, the log fills
+        /// the disk.
         snapshot_after_entries: u64 = Kind::Integer { default: Some(500_000), min: 100, max: 1_000_000_000 };
-        /// Entries in one message to a follower.
-        /// If wrong: with too few, a follower that was away catches up slowly, or never.
+        /// Maximum number of entries in one AppendEntries message.
+        /// If wrong: with too few, a lagging follower catches up slowly, or never.
         append_entries_max: u64 = Kind::Integer { default: Some(256), min: 1, max: 10_000 };
-        /// Entries of commands that this node has proposed and that are not applied yet; more commands wait, and go together.
-        /// If wrong: with too few, writes wait for distant peers; with many, entries are small and fewer orders are served.
+        /// Maximum number of command entries that this node has proposed but not yet applied.
+        /// Further commands wait and are batched.
+        /// If wrong: with too few, writes wait for distant peers. With too many, batches are small
+        /// and throughput falls.
         entries_in_flight_max: u64 = Kind::Integer { default: Some(2), min: 1, max: 1_000 };
-        /// Entries that stay in the log behind a snapshot: a node that was away for less needs no snapshot to catch up.
-        /// If wrong: too few, and each restart sends the whole ledger over the network; too many, and the log fills the disk.
+        /// Number of log entries kept behind a snapshot. A node that has missed fewer catches up
+        /// without a snapshot.
+        /// If wrong: with too few, every restart sends the whole ledger over the network. With too
+        /// many, the log fills the disk.
         entries_kept_after_snapshot: u64 = Kind::Integer { default: Some(500_000), min: 0, max: 1_000_000_000 };
     }
 
-    /// The printed codes of stamps.
+    /// Serial codes printed on stamps.
     serials: Serials {
-        /// 64 hexadecimal digits, secret, equal on all nodes. Lines that begin with # are comments.
-        /// If wrong: with another key than its series the node is not ready. Lost, no code can be verified; leaked, any can be forged.
+        /// File with the secret key: 64 hexadecimal digits, the same on all nodes. Lines that begin
+        /// with # are comments.
+        /// If wrong: a node is not ready if its series were opened with a different key. If the key
+        /// is lost, no code can be verified; if it leaks, any code can be forged.
         key_file: PathBuf = Kind::Path;
     }
 
-    /// Payment gateways that send their notices here. A file holds one secret a line, two while one replaces the other; lines that
-    /// begin with # are comments. Read at the start only. A gateway without a file is not listened to.
+    /// Payment gateways that send webhook notifications to this node. Each file has one secret per
+    /// line, or two during a rotation; lines that begin with # are comments. The files are read
+    /// only at startup. A gateway without a file is disabled.
     gateways: Gateways {
-        /// Server keys of the Midtrans merchant.
-        /// If wrong: genuine notices are refused as forged, and their buyers have paid for nothing until they come again.
+        /// File with the server keys of the Midtrans merchant.
+        /// If wrong: genuine notifications are rejected as forged, and buyers who have paid get no
+        /// stamps until the notifications are redelivered.
         midtrans_keys_file: Option<PathBuf> = Kind::OptionalPath;
-        /// Where GET Status of Midtrans is asked before its money is recorded, in plain HTTP: a proxy on this machine that speaks TLS
-        /// to api.midtrans.com. Without it a notice is believed as it stands.
-        /// If wrong: notices of paid charges are answered with 503 while nobody answers there.
+        /// Address for the Midtrans GET Status request that confirms a payment before it is
+        /// recorded. The request is plain HTTP, so use a proxy on this machine that connects to
+        /// api.midtrans.com over TLS. If empty, notifications are trusted without confirmation.
+        /// If wrong: notifications of paid charges get a 503 response while that address does not
+        /// respond.
         midtrans_status_address: String = Kind::OptionalAddress;
-        /// Callback tokens (x-callback-token) of the Xendit account.
-        /// If wrong: as with Midtrans' keys. Whoever knows a token can tell of any payment.
+        /// File with the callback tokens (x-callback-token) of the Xendit account.
+        /// If wrong: the effect is the same as with wrong Midtrans keys. Anyone who knows a token
+        /// can report any payment.
         xendit_tokens_file: Option<PathBuf> = Kind::OptionalPath;
     }
 
-    /// Who may reach this node.
+    /// Network access to this node.
     security: Security {
-        /// Allows to listen beyond loopback although nothing is encrypted and nobody is asked who they are.
-        /// If wrong: on a network that others reach, they can record payments that never came.
+        /// Allows listening on non-loopback addresses, although traffic is neither encrypted nor
+        /// authenticated.
+        /// If wrong: anyone with access to the network can record payments that were never made.
         insecure: bool = Kind::Flag { default: false };
     }
 
-    /// The log on standard error.
+    /// Logging to standard error.
     log: Log {
-        /// Least severe level that is written.
-        /// If wrong: `debug` writes gigabytes a day; above `info`, nothing tells of leaders and peers.
+        /// Least severe level that is logged.
+        /// If wrong: `debug` writes gigabytes a day. Above `info`, changes of leader and of peer
+        /// state are not logged.
         level: LogLevel = Kind::Choice { default: "info", among: LOG_LEVELS };
-        /// One JSON object a line, or text for people.
-        /// If wrong: what collects the log finds no fields in text.
+        /// `json` writes one object per line; `text` is for human readers.
+        /// If wrong: a log collector cannot extract fields from `text`.
         format: LogFormat = Kind::Choice { default: "json", among: LOG_FORMATS };
     }
 }

@@ -1,5 +1,6 @@
-//! Amounts of storage as a configuration gives them: `"64MiB"`. A number without its unit is none, and so is a power of ten: who
-//! writes `1GB` would have to be asked which of the two they mean.
+//! Byte sizes in the configuration, such as `"64MiB"`.
+//!
+//! The unit is required and must be binary: `1GB` is rejected because it is ambiguous.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +8,7 @@ use std::str::FromStr;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Size(u64);
 
-/// The largest first; a name that ends as another does stands before it.
+/// Largest first. `B` must come last, because every other unit ends with it.
 const UNITS: [(&str, u64); 5] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
 
 impl Size {
@@ -33,7 +34,7 @@ impl FromStr for Size {
 }
 
 impl fmt::Display for Size {
-    /// Exactly, in the largest unit that does.
+    /// Uses the largest unit that represents the size exactly.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let fits = |(_, unit): &&(&str, u64)| self.0 >= *unit && self.0.is_multiple_of(*unit);
         let (name, unit) = UNITS.iter().find(fits).unwrap_or(&("B", 1));
@@ -46,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_size_reads_back_as_what_is_written() {
+    fn size_round_trips_through_text() {
         for text in ["0B", "1B", "1000B", "64KiB", "1536MiB", "1GiB", "2TiB"] {
             assert_eq!(text.parse::<Size>().unwrap().to_string(), text);
         }
@@ -55,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_unit_or_another_or_is_no_number_is_no_size() {
+    fn rejects_missing_unit_unknown_unit_and_bad_number() {
         for text in ["", "1", "GiB", "1GB", "1gib", "1.5GiB", "-1GiB", "99999999999TiB"] {
             assert_eq!(text.parse::<Size>(), Err(()), "{text}");
         }

@@ -1,11 +1,11 @@
-//! Which value wins, and what is refused with which words.
+//! Tests of source precedence, validation and error messages.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::*;
 
-/// A configuration with nothing but what has no default.
+/// The minimal configuration: only the required keys.
 const LEAST: &str = r#"
     [node]
     id = 1
@@ -43,7 +43,7 @@ fn with_flags(flags: &[&str]) -> Result<Loaded, ConfigError> {
 }
 
 #[test]
-fn the_later_source_wins_key_by_key() {
+fn later_source_wins_for_each_key() {
     let files = Files::new();
     let mut sources = Sources {
         files: vec![
@@ -65,14 +65,14 @@ fn the_later_source_wins_key_by_key() {
 }
 
 #[test]
-fn a_relative_path_starts_at_the_file_that_names_it() {
+fn relative_path_is_resolved_against_its_file() {
     let files = Files::new();
     let config = load(&Sources { files: vec![files.file("least.toml", LEAST)], ..Sources::default() }).unwrap().config;
     assert_eq!(config.node.data_dir, files.0.path().join("data"));
 }
 
 #[test]
-fn an_unknown_key_is_named_with_its_file_and_its_neighbours() {
+fn unknown_key_error_names_file_and_valid_keys() {
     let problems = problems_of("[raft]\nhartbeat = \"20ms\"\n[rafft]\nx = 1");
     assert_eq!(problems.len(), 2, "{problems:?}");
     let whole = problems.join("\n");
@@ -82,7 +82,7 @@ fn an_unknown_key_is_named_with_its_file_and_its_neighbours() {
 }
 
 #[test]
-fn an_unknown_variable_of_ours_is_refused_and_a_client_variable_is_not_ours() {
+fn unknown_variable_is_rejected_and_client_variables_are_ignored() {
     let files = Files::new();
     let mut sources = Sources { files: vec![files.file("least.toml", LEAST)], ..Sources::default() };
     sources.environment = vec![("STAMPEDE_SERVER".into(), "127.0.0.1:1".into())];
@@ -99,7 +99,7 @@ fn an_unknown_variable_of_ours_is_refused_and_a_client_variable_is_not_ours() {
         ("STAMPEDE_NODE_DATADIR", "STAMPEDE_NODE__DATA_DIR"),
         ("STAMPEDE_LOG_LEVEL", "STAMPEDE_LOG__LEVEL"),
     ] {
-        assert_eq!(nearest(variable), format!("unknown variable {variable}; the nearest is {meant}"));
+        assert_eq!(nearest(variable), format!("unknown variable {variable}; the closest match is {meant}"));
     }
     for known in
         [crate::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"]
@@ -110,38 +110,38 @@ fn an_unknown_variable_of_ours_is_refused_and_a_client_variable_is_not_ours() {
 }
 
 #[test]
-fn what_is_out_of_bounds_is_refused_by_key_and_limit() {
+fn invalid_value_error_names_key_and_limit() {
     let table = [
-        ("node.id=4294967296", "node.id in flag --set: must be a number, 0 to 4294967295, is 4294967296"),
-        ("node.id=x", "node.id in flag --set: a number, 0 to 4294967295 expected, found \"x\""),
-        ("raft.heartbeat=30", "raft.heartbeat in flag --set: a duration, 1ms to 10s expected, found \"30\""),
-        ("raft.heartbeat=0ms", "raft.heartbeat in flag --set: must be a duration, 1ms to 10s, is \"0s\""),
-        ("raft.heartbeat=60ms", "raft.election_timeout_min must be at least 2 times raft.heartbeat (120ms), is 100ms"),
+        ("node.id=4294967296", "node.id in flag --set: must be a number, 0 to 4294967295, but is 4294967296"),
+        ("node.id=x", "node.id in flag --set: expected a number, 0 to 4294967295, found \"x\""),
+        ("raft.heartbeat=30", "raft.heartbeat in flag --set: expected a duration, 1ms to 10s, found \"30\""),
+        ("raft.heartbeat=0ms", "raft.heartbeat in flag --set: must be a duration, 1ms to 10s, but is \"0s\""),
+        ("raft.heartbeat=60ms", "raft.election_timeout_min must be at least 2 times raft.heartbeat (120ms), but is 100ms"),
         (
             "raft.election_timeout_max=100ms",
-            "raft.election_timeout_max must be above raft.election_timeout_min (100ms), is 100ms",
+            "raft.election_timeout_max must be greater than raft.election_timeout_min (100ms), but is 100ms",
         ),
         (
             "raft.snapshot_after_entries=1",
-            "raft.snapshot_after_entries in flag --set: must be a number, 100 to 1000000000, is 1",
+            "raft.snapshot_after_entries in flag --set: must be a number, 100 to 1000000000, but is 1",
         ),
-        ("node.disk_floor=1024", "node.disk_floor in flag --set: a size, 0B to 1TiB expected, found \"1024\""),
-        ("node.disk_floor=1GB", "node.disk_floor in flag --set: a size, 0B to 1TiB expected, found \"1GB\""),
-        ("node.disk_floor=2TiB", "node.disk_floor in flag --set: must be a size, 0B to 1TiB, is \"2TiB\""),
-        ("log.level=loud", "log.level in flag --set: must be one of error, warn, info, debug, trace, is \"loud\""),
-        ("log.level", "--set log.level: section.field=value expected"),
-        ("node.id=2", "cluster.members does not name this node: node.id is 2"),
-        ("cluster.members=[]", "cluster.members must name 1 to 7 members, names 0"),
+        ("node.disk_floor=1024", "node.disk_floor in flag --set: expected a size, 0B to 1TiB, found \"1024\""),
+        ("node.disk_floor=1GB", "node.disk_floor in flag --set: expected a size, 0B to 1TiB, found \"1GB\""),
+        ("node.disk_floor=2TiB", "node.disk_floor in flag --set: must be a size, 0B to 1TiB, but is \"2TiB\""),
+        ("log.level=loud", "log.level in flag --set: must be one of error, warn, info, debug, trace, but is \"loud\""),
+        ("log.level", "--set log.level: expected section.field=value"),
+        ("node.id=2", "cluster.members does not list this node: node.id is 2"),
+        ("cluster.members=[]", "cluster.members must list 1 to 7 members, but lists 0"),
         (
             "cluster.members=[{id=1,client=\"a\",peer=\"b:1\"}]",
-            "cluster.members in flag --set: member 1: host:port expected, found \"a\"",
+            "cluster.members in flag --set: member 1: expected host:port, found \"a\"",
         ),
-        ("cluster.members=[{id=1,client=\"a:1\",peer=\"a:1\"}]", "cluster.members names address a:1 twice"),
+        ("cluster.members=[{id=1,client=\"a:1\",peer=\"a:1\"}]", "cluster.members lists address a:1 twice"),
         ("listen.peer=127.0.0.1:7700", "listen.peer and listen.client are the same address, 127.0.0.1:7700"),
-        ("listen.peer=127.0.0.1:0", "listen.peer must have the port that cluster.members names, has 0"),
-        ("listen.peer=localhost", "listen.peer in flag --set: an address, ip:port expected, found \"localhost\""),
-        ("security.insecure=yes", "security.insecure in flag --set: true or false expected, found \"yes\""),
-        ("node.data_dir=", "node.data_dir in flag --set: a path expected, found nothing"),
+        ("listen.peer=127.0.0.1:0", "listen.peer must use the port given in cluster.members, but uses port 0"),
+        ("listen.peer=localhost", "listen.peer in flag --set: expected an address, ip:port, found \"localhost\""),
+        ("security.insecure=yes", "security.insecure in flag --set: expected true or false, found \"yes\""),
+        ("node.data_dir=", "node.data_dir in flag --set: expected a path, found an empty string"),
     ];
     for (flag, expected) in table {
         let error = with_flags(&[flag]).expect_err(flag);
@@ -150,15 +150,15 @@ fn what_is_out_of_bounds_is_refused_by_key_and_limit() {
 }
 
 #[test]
-fn a_value_of_the_wrong_toml_type_is_refused_by_key() {
+fn wrong_toml_type_error_names_key() {
     let problems = problems_of("[raft]\nheartbeat = 30\n[security]\ninsecure = \"true\"\n[log]\nlevel = 3");
     assert_eq!(problems.len(), 3, "{problems:?}");
     let heartbeat = problems.iter().find(|problem| problem.starts_with("raft.heartbeat in ")).unwrap();
-    assert!(heartbeat.ends_with("a duration, 1ms to 10s in quotes expected, found the number 30"), "{heartbeat}");
+    assert!(heartbeat.ends_with("expected a duration, 1ms to 10s in quotes, found the number 30"), "{heartbeat}");
 }
 
 #[test]
-fn what_has_no_default_is_asked_for_by_name_all_at_once() {
+fn all_missing_keys_are_reported_together() {
     let error = load(&Sources::default()).unwrap_err();
     let missing: Vec<&str> =
         error.problems.iter().filter_map(|problem| problem.split_once(" is missing")).map(|(key, _)| key).collect();
@@ -166,7 +166,7 @@ fn what_has_no_default_is_asked_for_by_name_all_at_once() {
 }
 
 #[test]
-fn beyond_loopback_is_refused_unless_insecure_and_then_warned_of() {
+fn non_loopback_listener_requires_insecure_and_warns() {
     let error = with_flags(&["listen.client=0.0.0.0:7700"]).unwrap_err();
     assert!(error.problems[0].contains("security.insecure"), "{error}");
     let loaded = with_flags(&["listen.client=0.0.0.0:7700", "security.insecure=true"]).unwrap();
@@ -174,7 +174,7 @@ fn beyond_loopback_is_refused_unless_insecure_and_then_warned_of() {
 }
 
 #[test]
-fn what_is_in_effect_is_printed_as_a_file_that_reads_back_the_same() {
+fn effective_configuration_round_trips() {
     let loaded = with_flags(&["raft.heartbeat=29ms"]).unwrap();
     let printed = effective(&loaded, true);
     assert!(printed.contains("heartbeat = \"29ms\"  # flag --set"), "{printed}");
@@ -185,7 +185,7 @@ fn what_is_in_effect_is_printed_as_a_file_that_reads_back_the_same() {
 }
 
 #[test]
-fn the_reference_is_a_file_of_defaults_that_lacks_only_what_has_none() {
+fn reference_lacks_only_required_keys() {
     let files = Files::new();
     let error = load(&Sources { files: vec![files.file("reference.toml", &reference())], ..Sources::default() }).unwrap_err();
     assert_eq!(error.problems.len(), 2, "{error}");
@@ -193,7 +193,7 @@ fn the_reference_is_a_file_of_defaults_that_lacks_only_what_has_none() {
 }
 
 #[test]
-fn a_server_key_is_sent_in_clear_to_this_machine_only() {
+fn midtrans_status_address_must_be_loopback_unless_insecure() {
     let with = |address: &str, more: &str| {
         problems_of(&format!("[gateways]\nmidtrans_keys_file = \"keys\"\nmidtrans_status_address = \"{address}\"\n{more}"))
     };

@@ -1,4 +1,4 @@
-//! The kinds of values a key may have: how each is read from TOML or from text, and how it is printed.
+//! Value kinds of configuration keys: parsing from TOML or text, bounds checks and printing.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::size::Size;
 
-/// What a key accepts. Bounds are inclusive; a kind without a default must be given.
+/// The values that a key accepts. Bounds are inclusive. A kind without a default is required.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Kind {
     Integer {
@@ -61,7 +61,7 @@ pub(super) enum Value {
     Members(Vec<MemberAddresses>),
 }
 
-/// A member of the cluster as `init` will make it.
+/// A cluster member as `init` creates it.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MemberAddresses {
@@ -73,8 +73,8 @@ pub struct MemberAddresses {
     pub peer: String,
     /// `host:port` of its operator listener, for `status`; optional.
     pub admin: Option<String>,
-    /// `host:port` at which this node calls the member's peer listener, if not at `peer`, such as the near end of a tunnel;
-    /// optional. It may differ from node to node, and is asked as long as the node runs.
+    /// Optional `host:port` that this node dials instead of `peer`, such as the local end of a
+    /// tunnel. It may differ from node to node, and stays in use after `init`.
     pub dial: Option<String>,
 }
 
@@ -97,7 +97,8 @@ pub(super) const LOG_FORMATS: &[&str] = &["json", "text"];
 pub(super) const LOG_LEVELS: &[&str] = &["error", "warn", "info", "debug", "trace"];
 
 impl Kind {
-    /// From a file; `directory` is where that file is: a relative path starts there, wherever the node is started.
+    /// Parses a value from a file in `directory`. Relative paths are resolved against that
+    /// directory, not the working directory.
     pub(super) fn read_toml(&self, value: &toml::Value, directory: &Path) -> Result<Value, String> {
         match (self, value) {
             (Self::Integer { .. }, toml::Value::Integer(number)) => {
@@ -110,16 +111,16 @@ impl Kind {
             }
             (Self::Members, toml::Value::Array(_)) => read_members(value),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
-                Err(format!("{} expected, found {}", self.describe(), describe_toml(other)))
+                Err(format!("expected {}, found {}", self.describe(), describe_toml(other)))
             }
             (_, toml::Value::String(text)) => self.read_text(text),
-            (_, other) => Err(format!("{} in quotes expected, found {}", self.describe(), describe_toml(other))),
+            (_, other) => Err(format!("expected {} in quotes, found {}", self.describe(), describe_toml(other))),
         }
     }
 
-    /// From a variable or a flag.
+    /// Parses a value from an environment variable or a flag.
     pub(super) fn read_text(&self, text: &str) -> Result<Value, String> {
-        let unreadable = || format!("{} expected, found {text:?}", self.describe());
+        let unreadable = || format!("expected {}, found {text:?}", self.describe());
         let value = match self {
             Self::Integer { .. } => Value::Integer(text.parse().map_err(|_| unreadable())?),
             Self::Duration { .. } => Value::Duration(humantime::parse_duration(text).map_err(|_| unreadable())?),
@@ -154,7 +155,7 @@ impl Kind {
             }
             _ => true,
         };
-        if is_within { Ok(value) } else { Err(format!("must be {}, is {}", self.describe(), value.print())) }
+        if is_within { Ok(value) } else { Err(format!("must be {}, but is {}", self.describe(), value.print())) }
     }
 
     pub(super) fn default_value(&self) -> Option<Value> {
@@ -172,7 +173,7 @@ impl Kind {
         }
     }
 
-    /// What may be given, for messages and for `config print`.
+    /// Describes the accepted values, for error messages and `config print`.
     pub(super) fn describe(&self) -> String {
         match self {
             Self::Integer { min, max, .. } => format!("a number, {min} to {max}"),
@@ -193,7 +194,7 @@ impl Kind {
 }
 
 impl Value {
-    /// As it would stand in a file.
+    /// Formats the value as TOML.
     pub(super) fn print(&self) -> String {
         match self {
             Self::Integer(number) => number.to_string(),
@@ -222,7 +223,7 @@ fn print_member(member: &MemberAddresses) -> String {
 }
 
 fn checked_path(text: &str) -> Result<&str, String> {
-    if text.is_empty() { Err("a path expected, found nothing".to_owned()) } else { Ok(text) }
+    if text.is_empty() { Err("expected a path, found an empty string".to_owned()) } else { Ok(text) }
 }
 
 fn read_members(value: &toml::Value) -> Result<Value, String> {
@@ -240,12 +241,12 @@ fn read_members(value: &toml::Value) -> Result<Value, String> {
 fn check_host_port(address: &str) -> Result<(), String> {
     let is_good =
         address.rsplit_once(':').is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|p| p != 0));
-    if is_good { Ok(()) } else { Err(format!("host:port expected, found {address:?}")) }
+    if is_good { Ok(()) } else { Err(format!("expected host:port, found {address:?}")) }
 }
 
 fn describe_toml(value: &toml::Value) -> String {
     match value {
-        toml::Value::String(text) => format!("the text {text:?}"),
+        toml::Value::String(text) => format!("the string {text:?}"),
         toml::Value::Integer(number) => format!("the number {number}"),
         toml::Value::Boolean(flag) => format!("{flag}"),
         other => format!("a {}", other.type_str()),

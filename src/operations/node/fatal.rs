@@ -1,21 +1,23 @@
-//! Why a node stopped by itself, as an exit code: an operator (or a supervisor) must treat a full disk and a damaged one
-//! differently.
+//! Mapping from fatal errors to exit codes.
+//!
+//! An operator or a supervisor must handle a full disk and a corrupt one differently.
 
 use crate::consensus::StartError;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
 
-const DISK: &str = "look at the disk and the kernel's log; the node may be started again when the disk is well";
-const DAMAGED: &str = "do not start it again on this data: replace the node by a new member with a new id";
-const NOT_ITS_OWN: &str = "give it its own data directory, or the node id and version that the directory belongs to; if its own is gone, replace the node";
-const UNEXPECTED: &str = "its log says more; start it again, and report this";
+const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
+const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id";
+const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
+                        node's own directory is lost, replace the node";
+const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";
 
 #[must_use]
 pub fn of_storage(error: &StorageError) -> Failure {
     let (code, next) = match error {
         StorageError::Io { .. } => (Code::StorageIo, DISK),
-        StorageError::Corrupt { .. } => (Code::StorageCorrupt, DAMAGED),
-        StorageError::Unusable(_) => (Code::StorageUnusable, NOT_ITS_OWN),
+        StorageError::Corrupt { .. } => (Code::StorageCorrupt, CORRUPT),
+        StorageError::Unusable(_) => (Code::StorageUnusable, UNUSABLE),
     };
     Failure::new(code, error.to_string(), next)
 }
@@ -25,13 +27,13 @@ pub fn of_start(error: &StartError) -> Failure {
     match error {
         StartError::Storage(error) => of_storage(error),
         StartError::Settings(problem) => {
-            Failure::new(Code::Configuration, problem.clone(), "`stampede config validate` names the keys")
+            Failure::new(Code::Configuration, problem.clone(), "run `stampede config validate` to find the keys at fault")
         }
         StartError::Consensus(problem) => Failure::new(Code::ConsensusStopped, problem.clone(), UNEXPECTED),
     }
 }
 
-/// Consensus gives its reason as text; a storage error that was seen before it is the better one.
+/// Consensus reports its reason only as text, so an earlier storage error is preferred.
 #[must_use]
 pub fn of_consensus(reason: &str, seen: Option<&StorageError>) -> Failure {
     seen.map_or_else(|| Failure::new(Code::ConsensusStopped, reason, UNEXPECTED), of_storage)
@@ -42,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_reason_has_a_code_of_its_own() {
+    fn each_cause_has_its_own_exit_code() {
         let io = StorageError::Io { operation: "sync the log", cause: "no space".to_owned() };
         let corrupt = StorageError::Corrupt { what: "NODE".to_owned(), cause: "bytes".to_owned() };
         let table = [

@@ -1,7 +1,8 @@
-//! Who a node is when it starts: what its configuration says, what its data directory keeps, or what the cluster tells it when it
-//! presents a token.
+//! Node identity at startup: taken from the configuration or the data directory, or assigned by the
+//! cluster in exchange for a join token.
 //!
-//! Nothing is guessed: a node id that only the configuration knows, of a cluster that is made already, is that of a lost disk.
+//! Nothing is guessed. If the cluster already exists and only the configuration knows a node id,
+//! that node has lost its disk.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,13 +16,15 @@ use crate::storage::{DataDir, StorageError};
 use crate::transport::peers::contact::{self, ReachedAt};
 use crate::transport::peers::{Ban, token};
 
-const HOW_TO_JOIN: &str = "`stampede member add` on a member makes a token, and `stampede node --join TOKEN` starts a node with it; of a \
-                           cluster that `stampede init` makes, node.id says which of cluster.members this node is";
+const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the node with `stampede node --join \
+                           TOKEN`; for a cluster that `stampede init` creates, set node.id to this node's id in cluster.members";
 
-/// Where this node is reached, and the data directory that is its own, bound to its cluster if it has one.
+/// Returns this node's data directory, bound to its cluster if it has one, and its advertised
+/// addresses.
 ///
 /// # Errors
-/// The configuration, the token and the directory contradict each other; a member refused the token; the disk.
+/// The configuration, the token and the directory contradict each other, a member rejected the
+/// token, or the disk failed.
 pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<DataDir>, ReachedAt), Failure> {
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = reached_at(config)?;
@@ -36,19 +39,19 @@ pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<D
     let is_bound = found.as_ref().is_some_and(|found| !found.cluster_id.is_empty());
     match (config.node.id, found, join) {
         (0, Some(found), _) if is_bound => Ok((open(&path, found.node_id, None).await?, at)),
-        // Refused before it is asked for an id, which would be spent.
+        // Fail before requesting an id, which would be wasted.
         (0, Some(found), Some(_)) if !DataDir::is_joining(&path) => {
-            let message = format!("{} was begun as node {}, of no cluster yet", path.display(), found.node_id);
-            Err(Failure::new(Code::StorageUnusable, message, "empty it, and give the same --join TOKEN"))
+            let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
+            Err(Failure::new(Code::StorageUnusable, message, "empty the directory, and retry with the same --join TOKEN"))
         }
         (0, _, Some(join)) => admitted(config, &join, at).await,
         (0, _, None) => {
-            let message = format!("neither node.id nor {} says who this node is", path.join("NODE").display());
+            let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
         }
         (id, _, Some(_)) if !is_bound => {
-            let message = format!("node.id is {id}, but a node that joins by a token is given its id by the cluster");
-            Err(Failure::new(Code::Configuration, message, "leave node.id out of this node's configuration"))
+            let message = format!("node.id is {id}, but a node that joins with a token gets its id from the cluster");
+            Err(Failure::new(Code::Configuration, message, "remove node.id from this node's configuration"))
         }
         (id, ..) => Ok((open(&path, id, None).await?, at)),
     }
@@ -56,7 +59,7 @@ pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<D
 
 fn foreign(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
     let message = format!(
-        "{} is of node {} of cluster {} ({}), but the token is of cluster {} ({})",
+        "{} belongs to node {} of cluster {} ({}), but the token is for cluster {} ({})",
         path.display(),
         found.node_id,
         found.cluster_id,
@@ -64,24 +67,33 @@ fn foreign(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
         join.cluster_id,
         join.cluster_name
     );
-    Failure::new(Code::StorageUnusable, message, "give the new node an empty data directory, and the same --join TOKEN")
+    Failure::new(
+        Code::StorageUnusable,
+        message,
+        "give the new node an empty data directory, and retry with the same --join TOKEN",
+    )
 }
 
-/// Asks for this node's id, and keeps it before anything else is done under it.
+/// Requests an id from the cluster, and persists it before the node acts under that id.
 async fn admitted(config: &Config, join: &JoinToken, at: ReachedAt) -> Result<(Arc<DataDir>, ReachedAt), Failure> {
     let path = config.node.data_dir.clone();
     let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
-    tracing::info!(event = "joining", cluster_name = join.cluster_name, "asking the cluster for an id");
+    tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
     let admitted = contact::present_token(join, joiner, &at).await.map_err(|refused| {
-        let next = "`stampede member add` makes another token; a node whose disk was emptied is a new one and needs its own";
+        let next = "create a new token with `stampede member add`; a node whose disk was wiped is a new node and needs its own";
         Failure::new(Code::RefusedForSafety, refused, next)
     })?;
-    tracing::info!(event = "admitted", node = admitted.node_id, cluster_id = admitted.cluster_id, "a member, without a vote");
+    tracing::info!(
+        event = "admitted",
+        node = admitted.node_id,
+        cluster_id = admitted.cluster_id,
+        "joined the cluster as a learner"
+    );
     let cluster = (admitted.cluster_id, admitted.cluster_name);
     Ok((open(&path, admitted.node_id, Some(cluster)).await?, at))
 }
 
-/// Off the async workers: it waits for the disk.
+/// Opens the data directory on a blocking thread, because it waits for the disk.
 async fn open(path: &Path, node_id: u64, cluster: Option<(String, String)>) -> Result<Arc<DataDir>, Failure> {
     let path = path.to_owned();
     let opened = tokio::task::spawn_blocking(move || {
@@ -93,15 +105,20 @@ async fn open(path: &Path, node_id: u64, cluster: Option<(String, String)>) -> R
     opened.map_err(|error| fatal::of_storage(&error))
 }
 
-/// Of a configured member what the configuration says of it; of another what it advertises.
+/// Returns this node's addresses from `cluster.members` if it is listed there, and otherwise the
+/// advertised ones.
 fn reached_at(config: &Config) -> Result<ReachedAt, Failure> {
     if let Some(me) = config.cluster.members.iter().find(|member| member.id == config.node.id) {
         return Ok(ReachedAt { peer: me.peer.clone(), client: me.client.clone() });
     }
     let one = |name: &str, advertised: &str, listens: std::net::SocketAddr| match advertised {
         "" if listens.ip().is_unspecified() => {
-            let message = format!("listen.{name} is {listens}, where nobody can reach this node");
-            Err(Failure::new(Code::Configuration, message, format!("say with advertise.{name} = \"host:port\" where they do")))
+            let message = format!("listen.{name} is {listens}, which is not an address that others can connect to");
+            Err(Failure::new(
+                Code::Configuration,
+                message,
+                format!("set advertise.{name} = \"host:port\" to a reachable address"),
+            ))
         }
         "" => Ok(listens.to_string()),
         advertised => Ok(advertised.to_owned()),
@@ -112,7 +129,7 @@ fn reached_at(config: &Config) -> Result<ReachedAt, Failure> {
     })
 }
 
-/// How a node ends that can never take part again.
+/// Returns the failure that a permanently banned node exits with.
 pub(super) fn end_of(ban: Ban) -> Failure {
     match ban {
         Ban::Removed(message) => removed(message),

@@ -1,11 +1,15 @@
-//! The life of a node process, from its data directory to its exit code.
+//! Lifecycle of a node process, from opening its data directory to its exit code.
 //!
-//! Up: data directory locked → identity → log and ledger → consensus → peers' port → clients' and operators' ports → ready.
-//! Down ([`stop`]): not ready → leadership moved → what is in flight answered → ports closed → consensus → stores → exit.
-//! A node of a cluster that is not made yet goes all the way up and waits for `init`, saying so.
+//! - Startup: lock the data directory → resolve the identity → open the log and the ledger → start
+//!   consensus → open the peer port → open the client and admin ports → ready.
+//! - Shutdown ([`stop`]): report not ready → transfer leadership → complete in-flight requests →
+//!   close the ports → stop consensus → close the stores → exit.
 //!
-//! Anything that ends by itself (a port, consensus, a disk) ends the process with a code of its own ([`fatal`]): a supervisor
-//! starts it again, and a half-dead node would be worse than a dead one.
+//! If the cluster is not initialised yet, the node starts fully and logs that it is waiting for
+//! `init`.
+//!
+//! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
+//! supervisor restarts it, and a half-working node would be worse than a stopped one.
 
 pub mod fatal;
 mod join;
@@ -16,6 +20,7 @@ mod supervisor;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sd_notify::NotifyState;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
@@ -51,20 +56,20 @@ struct Running {
     log: RocksLog,
     data: Arc<DataDir>,
     lifecycle: Arc<Lifecycle>,
-    /// The first thing that a call could not read or save; consensus keeps its own.
+    /// The first storage error that a request hit. Consensus records its own.
     storage_error: watch::Sender<Option<StorageError>>,
-    /// Who it is to its peers; bound to a cluster by `init`, or by the token that it joined with.
+    /// Identity presented to peers. `init` or the join token binds it to a cluster.
     identity: ClusterIdentity,
     peer_figures: Arc<PeerFigures>,
     started: std::time::Instant,
-    /// How long a member may take to be heard by a leader, before it counts as away.
+    /// How long a member may be out of contact with the leader before it counts as unreachable.
     answer_within: Duration,
 }
 
-/// Until it is told to stop, or cannot go on.
+/// Runs a node until it is asked to stop or fails.
 ///
 /// # Errors
-/// Why it could not start, or stopped by itself.
+/// The node could not start, or hit a fatal error.
 pub async fn run(
     loaded: &Loaded,
     log: &LogControl,
@@ -80,23 +85,24 @@ pub async fn run(
         tracing::warn!(event = "configuration", "{warning}");
     }
     if !features.is_empty() {
-        tracing::warn!(event = "defects_built_in", features, "this build is for drills: it is broken on purpose");
+        tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
     }
     let running = tokio::select! {
         started = start(config, join) => started?,
-        // A node may wait long to be admitted.
+        // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
     let ports = Ports::open(loaded, log, &running, secrets, features, clients).await?;
     running.lifecycle.started();
     if !running.node.status().initialized {
-        tracing::info!(event = "waiting_for_init", "the cluster is not made yet: `stampede init` on one node makes it");
+        tracing::info!(event = "waiting_for_init", "the cluster is not initialised: run `stampede init` on one node");
     }
     tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
-    supervisor::tell(supervisor::READY);
+    supervisor::notify(NotifyState::Ready);
     let ended = live_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
     if ended.is_err() {
-        // A store on a disk that hangs would keep the process when it is closed. What was acknowledged is on disk.
+        // Closing a store on a hung disk would block the exit. Acknowledged writes are already
+        // durable.
         std::mem::forget(running);
     }
     ended
@@ -104,14 +110,14 @@ pub async fn run(
 
 async fn live_and_stop(running: &Running, ports: Ports, requests: &mut StopRequests, within: Duration) -> Result<(), Failure> {
     let (reason, mut ports) = live(running, ports, requests).await?;
-    tracing::info!(event = "stopping", reason, "stopping in order");
-    supervisor::tell(supervisor::STOPPING);
+    tracing::info!(event = "stopping", reason, "shutting down gracefully");
+    supervisor::notify(NotifyState::Stopping);
     let stopped = tokio::select! {
         stopped = running.stop(&mut ports, within) => stopped,
         second = requests.insisted() => Err(Failure::new(
             Code::Failed,
-            format!("{second} while stopping: ended at once"),
-            "nothing that was acknowledged is lost; start the node again",
+            format!("received {second} during shutdown: exiting immediately"),
+            "no acknowledged write is lost; restart the node",
         )),
     };
     tracing::info!(event = "stopped", "stopped");
@@ -122,17 +128,14 @@ async fn live_and_stop(running: &Running, ports: Ports, requests: &mut StopReque
 /// The file cannot be read, or holds no key.
 pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
     let key = serial_key::read(&config.serials.key_file)
-        .map_err(|problem| Failure::new(Code::Configuration, problem, "cluster-config/README.md shows how a key is made"))?;
+        .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))?;
     if key.is_for_development {
-        tracing::warn!(
-            event = "development_key",
-            "the key of the printed codes says that it is for development: anyone can forge codes"
-        );
+        tracing::warn!(event = "development_key", "the serial key is marked as a development key: anyone can forge codes");
     }
     Ok(key)
 }
 
-/// What files hold and nobody else may see.
+/// Secrets read from files.
 struct Secrets {
     serial_key: KeyFile,
     gateways: gateways::Secrets,
@@ -141,14 +144,15 @@ struct Secrets {
 /// # Errors
 /// Names the file and the key.
 pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failure> {
-    gateway_secrets::read(&config.gateways)
-        .map_err(|problem| Failure::new(Code::Configuration, problem, "one secret a line, as the gateway's dashboard shows it"))
+    gateway_secrets::read(&config.gateways).map_err(|problem| {
+        Failure::new(Code::Configuration, problem, "write one secret per line, as shown in the gateway's dashboard")
+    })
 }
 
 async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> {
     let started = std::time::Instant::now();
     let (data, at) = join::whoami(config, join).await?;
-    // Opening replays what a crash left: seconds of blocking work.
+    // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let opened = data.clone();
     let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
     let stores = stores.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))?;
@@ -165,7 +169,8 @@ async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> 
     let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
     let named = Named { members, dial: dial(config) };
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::not_its_disk)?;
-    // Of a node that joined by a token the token was asked, and the members that are named do not know it.
+    // A node that joined with a token was checked against the token, and the configured members do
+    // not know it.
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
@@ -178,8 +183,8 @@ async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> 
     Ok(Running { node, log, data, lifecycle, storage_error, identity, peer_figures, started, answer_within })
 }
 
-/// Where this node calls members that it does not call at their addresses. Who takes a member's place under another id is
-/// called the same way.
+/// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a
+/// member at the same address under a new id.
 fn dial(config: &Config) -> Dial {
     let dialled = || config.cluster.members.iter().filter_map(|member| Some((member, member.dial.clone()?)));
     Dial {
@@ -199,24 +204,24 @@ fn settings(config: &Config, node_id: u64) -> NodeSettings {
         snapshot_after_entries: raft.snapshot_after_entries,
         entries_kept_after_snapshot: raft.entries_kept_after_snapshot,
         append_entries_max: raft.append_entries_max,
-        // Bounded by the schema to far below what any machine counts with.
+        // The schema's maximum fits in any `usize`.
         entries_in_flight_max: usize::try_from(raft.entries_in_flight_max).unwrap_or(usize::MAX),
     }
 }
 
-/// Until told to stop. Also watches the node: what changes is logged, and what is fatal ends the process.
+/// Serves until asked to stop. Logs status changes, and returns an error if one is fatal.
 async fn live(running: &Running, mut ports: Ports, requests: &mut StopRequests) -> Result<(&'static str, Ports), Failure> {
     let seen = ports.seen();
     let mut changes = running.node.status_changes();
     let mut storage_errors = running.storage_error.subscribe();
     let mut before = running.node.status();
-    // Time alone makes a peer one that does not answer.
+    // A peer becomes unreachable through time alone, without a status change.
     let mut ticks = interval(PEERS_LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     running.refuse_if_removed(&before)?;
     loop {
         let is_alive = tokio::select! {
-            // What cannot be read or saved is fatal, whoever wanted it.
+            // A storage error is fatal, whichever request hit it.
             Ok(()) = storage_errors.changed() => false,
             reason = requests.next() => return Ok((reason, ports)),
             ban = running.identity.banned() => return Err(join::end_of(ban)),
@@ -226,7 +231,7 @@ async fn live(running: &Running, mut ports: Ports, requests: &mut StopRequests) 
         };
         let now = running.node.status();
         seen.note(&before, &now, running.answer_within);
-        // One that was met while the ports were opened is no change any more.
+        // An error that occurred while the ports were opening does not show up as a change.
         if now.fatal.is_some() || !is_alive || running.seen_storage_error().is_some() {
             return Err(running.fatal(&now));
         }
@@ -236,7 +241,8 @@ async fn live(running: &Running, mut ports: Ports, requests: &mut StopRequests) 
 }
 
 impl Running {
-    /// Half of the time is for the hand-over, a quarter for the calls in flight, the rest for consensus and stores.
+    /// Shuts down gracefully. Half of `within` is for the leadership transfer, a quarter for
+    /// in-flight requests, and the rest for consensus and the stores.
     async fn stop(&self, ports: &mut Ports, within: Duration) -> Result<(), Failure> {
         let begun = Instant::now();
         self.lifecycle.stopping();
@@ -244,17 +250,18 @@ impl Running {
         if !hand_over(self, begun + within / 2).await {
             tracing::warn!(
                 event = "leadership_kept",
-                "nobody took leadership over: the others will choose a leader when this one is gone"
+                "no node took over leadership: the others will elect a leader after this node exits"
             );
         }
         let all_answered = ports.close(begun + within * 3 / 4).await;
         if !all_answered {
             tracing::warn!(
                 event = "shutdown_timeout",
-                "some calls were not answered in time: their outcome is unknown to their callers"
+                "some requests did not complete in time: their outcome is unknown to their clients"
             );
         }
-        // Before and after: a stop in order is no reason to fail, and must not hide the one that there was.
+        // Check the status before and after: a graceful shutdown is not a failure, but must not
+        // hide an earlier one.
         let before = self.node.status();
         let is_down = timeout_at(begun + within, self.node.shutdown()).await.is_ok();
         let after = self.node.status();
@@ -265,21 +272,23 @@ impl Running {
             return Err(self.fatal(&after));
         }
         if !is_down {
-            let told = format!("consensus did not end within node.shutdown_timeout ({})", humantime::format_duration(within));
-            return Err(Failure::new(Code::Failed, told, "nothing that was acknowledged is lost; look at the disk"));
+            let message =
+                format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
+            return Err(Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk"));
         }
         Ok(())
     }
 
-    /// As far as this node has applied the log; if it missed its removal, the others tell it.
+    /// Fails if this node has applied its own removal. If it missed the removal, its peers report
+    /// it.
     fn refuse_if_removed(&self, status: &NodeStatus) -> Result<(), Failure> {
         if !status.removed {
             return Ok(());
         }
         let NodeIdentity { node_id, cluster_id, cluster_name, .. } = self.data.identity();
-        let told =
-            format!("node {node_id} was removed from cluster {cluster_id} ({cluster_name}), and its id is never used again");
-        Err(join::removed(told))
+        let message =
+            format!("node {node_id} was removed from cluster {cluster_id} ({cluster_name}), and its id cannot be reused");
+        Err(join::removed(message))
     }
 
     fn on_storage_error(&self) -> OnStorageError {
@@ -293,7 +302,7 @@ impl Running {
         })
     }
 
-    /// Asks the storage how it does, each time that it is called. Blocks.
+    /// Returns a blocking function that reads the storage statistics.
     fn figures(&self) -> impl Fn() -> Result<Answer, StorageError> + Send + Sync + use<> {
         let (node, data, log) = (self.node.clone(), self.data.clone(), self.log.clone());
         let on_storage_error = self.on_storage_error();
@@ -317,7 +326,7 @@ impl Running {
     }
 
     fn fatal(&self, status: &NodeStatus) -> Failure {
-        let reason = status.fatal.as_deref().unwrap_or("consensus ended without a reason");
+        let reason = status.fatal.as_deref().unwrap_or("consensus stopped without giving a reason");
         fatal::of_consensus(reason, self.seen_storage_error().as_ref())
     }
 }
@@ -361,7 +370,7 @@ impl Observed for ClusterNode {
     }
 }
 
-/// Those that `init` makes a cluster of.
+/// Returns the initial members for `init`.
 fn members(config: &Config) -> Vec<MemberNode> {
     let member = |member: &MemberAddresses| MemberNode {
         node_id: member.id,
@@ -371,7 +380,7 @@ fn members(config: &Config) -> Vec<MemberNode> {
     config.cluster.members.iter().map(member).collect()
 }
 
-/// What `/metrics` needs of a running node.
+/// Collects the sources of `/metrics`.
 fn metrics_of(
     config: &Config,
     running: &Running,

@@ -1,7 +1,7 @@
-//! The open ports of a node: a task for each, and the order in which they close.
+//! Listeners of a node: one task for each port, and the order in which they close.
 //!
-//! The peers' port opens first and closes last: until every call of a client has its answer, this node still hears from the
-//! leader.
+//! The peer port opens first and closes last, so that the node stays in contact with the leader
+//! until every client request has a response.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// `clients`: the runtime of those ports that anybody may fill.
+    /// `clients` is the runtime for the ports whose load comes from outside: client and webhook.
     pub(super) async fn open(
         loaded: &Loaded,
         log: &LogControl,
@@ -73,10 +73,11 @@ impl Ports {
 
         let edge = Edge::start(running.node.clone(), secrets.serial_key.key, running.on_storage_error());
         let edge = edge.map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot start threads: {error}"), "look at the machine's limits")
+            Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
         })?;
 
-        // Before the first code is asked for. What cannot be read ends the node elsewhere, or is read the next time.
+        // Load the series before the first code is requested. A read error either stops the node
+        // elsewhere or is retried.
         let _ = edge.meet_all_series().await;
         tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
 
@@ -92,11 +93,11 @@ impl Ports {
             let listener = bind("webhook", listen.webhook).await?;
             let served =
                 serve_webhooks(listener, edge.clone(), gateways_of(config, secrets.gateways), notices, close_outer.subscribe());
-            let told = async {
+            let served = async {
                 served.await;
                 ("webhook", Ok(()))
             };
-            outer.spawn_on(told, clients);
+            outer.spawn_on(served, clients);
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
@@ -115,21 +116,22 @@ impl Ports {
         self.seen.clone()
     }
 
-    /// Completes only if something is wrong: no port closes by itself.
+    /// Completes only on a failure: no port closes by itself.
     pub(super) async fn ended_by_itself(&mut self) -> Failure {
         let ended = tokio::select! {
             Some(ended) = self.outer.join_next() => ended,
             Some(ended) = self.peers.join_next() => ended,
         };
-        let told = match ended {
-            Ok((name, Ok(()))) => format!("the {name} port closed by itself"),
-            Ok((name, Err(error))) => format!("the {name} port: {error}"),
-            Err(panic) => format!("a port's task ended: {panic}"),
+        let message = match ended {
+            Ok((name, Ok(()))) => format!("the {name} port closed unexpectedly"),
+            Ok((name, Err(error))) => format!("the {name} port failed: {error}"),
+            Err(panic) => format!("a listener task failed: {panic}"),
         };
-        Failure::new(Code::Failed, told, "start the node again, and report this")
+        Failure::new(Code::Failed, message, "restart the node, and report this as a bug")
     }
 
-    /// Each port stops taking calls and answers those it has. False: some had no answer by `deadline`.
+    /// Stops accepting requests and drains those in flight. Returns false if some had no response
+    /// by `deadline`.
     pub(super) async fn close(&mut self, deadline: Instant) -> bool {
         self.close_outer.send_replace(true);
         let outer = drain(&mut self.outer, deadline).await;
@@ -138,7 +140,7 @@ impl Ports {
     }
 }
 
-/// What operators may look into.
+/// Collects the state that the support service exposes.
 fn inside(running: &Running, loaded: &Loaded, log: &LogControl, metrics: Arc<Metrics<ClusterNode>>) -> Arc<Inside> {
     let (node, log_store, data) = (running.node.clone(), running.log.clone(), running.data.clone());
     Arc::new(Inside { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
@@ -172,25 +174,26 @@ async fn bind(name: &'static str, address: std::net::SocketAddr) -> Result<TcpLi
         Failure::new(
             Code::Failed,
             format!("listen.{name}: cannot listen on {address}: {error}"),
-            "see who has the port, or give the node another",
+            "find the process that uses the port, or configure a different one",
         )
     })
 }
 
-/// A node with another key than the cluster's prints nothing and verifies nothing: it should not be given calls.
+/// Marks the node not ready if its serial key differs from the cluster's, because it can then
+/// neither print nor verify codes.
 async fn watch_serial_key(edge: Edge<ClusterNode>, lifecycle: Arc<Lifecycle>, closed: watch::Receiver<bool>) {
     let watching = async {
         let mut ticks = interval(SERIAL_KEY_INTERVAL);
         loop {
             ticks.tick().await;
-            // What cannot be read ends the node elsewhere, or is read the next time.
+            // A read error either stops the node elsewhere or is retried on the next tick.
             let _ = edge.meet_all_series().await;
             let others: Vec<String> = edge.series_of_other_keys().iter().map(ToString::to_string).collect();
             if lifecycle.set_series_of_other_keys(others.clone()) {
                 tracing::error!(
                     event = "serial_key_mismatch",
                     series = others.join(","),
-                    "series were opened with another key than serials.key_file has: their codes can be neither printed nor verified"
+                    "series were opened with a different key from the one in serials.key_file: cannot print or verify their codes"
                 );
             }
         }
@@ -201,7 +204,7 @@ async fn watch_serial_key(edge: Edge<ClusterNode>, lifecycle: Arc<Lifecycle>, cl
     }
 }
 
-/// Tells consensus whether the disk is low.
+/// Reports low disk space to consensus.
 fn watch_disk_room(floor: Size, running: &Running, closed: watch::Receiver<bool>) -> impl Future<Output = ()> + Send + use<> {
     let (node, data) = (running.node.clone(), running.data.clone());
     let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_figures(), move |is_low| node.set_disk_low(is_low));
@@ -213,7 +216,7 @@ fn watch_disk_room(floor: Size, running: &Running, closed: watch::Receiver<bool>
     }
 }
 
-/// Keeps `figures` up to date. A disk that does not answer holds up this and nothing else.
+/// Refreshes the storage statistics. A hung disk blocks only this task.
 async fn watch_figures(
     figures: Arc<Figures>,
     ask: impl Fn() -> Result<Answer, StorageError> + Send + Sync + 'static,
@@ -238,7 +241,7 @@ async fn watch_figures(
     }
 }
 
-/// The verdict of `/readyz`, kept up to date for gRPC health.
+/// Publishes the result of `/readyz` for gRPC health.
 fn watch_readiness(metrics: Arc<Metrics<ClusterNode>>) -> watch::Receiver<bool> {
     let (ready, is_ready) = watch::channel(false);
     tokio::spawn(async move {

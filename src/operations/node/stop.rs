@@ -1,8 +1,9 @@
-//! Being told to stop, and stopping in order.
+//! Stop signals and graceful shutdown.
 //!
-//! In order means that no caller notices: leadership moves first, while every port is open and calls go on (as the leader's
-//! own, then forwarded to the new one); only then are the ports closed, each after its last answer. Membership is never
-//! touched: a node that stops comes back.
+//! Clients do not notice a graceful shutdown. Leadership moves first, while every port is open and
+//! requests are still served: by this node as the leader, then by forwarding to the new leader.
+//! Only then does each port close, after its last response. Membership never changes, because a
+//! stopped node is expected to return.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use crate::consensus::{NodeStatus, TransferError};
 use crate::limits::{HAND_OVER_RETRY_PAUSE, HAND_OVER_TRY_WITHIN};
 
-/// Completes with the reason when this process should stop; may be asked again for a second request.
+/// Source of stop requests: SIGINT, SIGTERM and, optionally, the end of standard input.
 pub struct StopRequests {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
@@ -22,10 +23,11 @@ pub struct StopRequests {
 }
 
 impl StopRequests {
-    /// `with_stdin`: also when standard input closes, as it does when the parent process ends.
+    /// With `with_stdin`, closing standard input is also a stop request. That happens when the
+    /// parent process exits.
     ///
     /// # Errors
-    /// The operating system does not let signals be caught.
+    /// The signal handlers cannot be installed.
     pub fn listen(with_stdin: bool) -> std::io::Result<Self> {
         let stdin_closed = with_stdin.then(watch_stdin);
         Ok(Self {
@@ -58,8 +60,8 @@ impl StopRequests {
         name
     }
 
-    /// Completes when a signal comes after another: whoever sends two wants no more waiting. A parent that ends closes
-    /// standard input as well as it sends a signal, and wants nothing by it.
+    /// Completes on a second signal, which asks for an immediate exit. Closing standard input does
+    /// not count, because an exiting parent may both send a signal and close it.
     pub async fn insisted(&mut self) -> &'static str {
         loop {
             let was_signalled = self.was_signalled;
@@ -74,28 +76,29 @@ impl StopRequests {
     }
 }
 
-/// A thread of its own: a read of standard input cannot be given up.
+/// Uses a dedicated thread, because a read of standard input cannot be cancelled.
 fn watch_stdin() -> oneshot::Receiver<()> {
     let (closed, is_closed) = oneshot::channel();
     std::thread::spawn(move || {
-        // Whatever is written there is thrown away; an error means as much as the end.
+        // Input is discarded. An error counts as the end of input.
         let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
         let _ = closed.send(());
     });
     is_closed
 }
 
-/// What a hand-over needs of a node.
+/// The operations that a leadership transfer needs from a node.
 pub trait Leads: Sync {
     fn status(&self) -> NodeStatus;
-    /// As leader: without a majority nobody can take over.
+    /// Whether this leader is in contact with a majority. Without one, no node can take over.
     fn hears_a_majority(&self) -> bool;
     fn transfer_leader(&self, within: Duration) -> impl Future<Output = Result<u64, TransferError>> + Send;
 }
 
-/// Until this node does not lead, or nobody can take over, or `deadline`. True: whoever leads, it is not this node.
+/// Tries to transfer leadership until this node is no longer the leader, no node can take over, or
+/// `deadline` passes. Returns true if this node is not the leader.
 ///
-/// When all nodes are told to stop at once, the last one to lead is left without a majority: it does not wait for one.
+/// When all nodes stop at once, the last leader loses its majority and does not wait for one.
 pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
     loop {
         let status = node.status();
@@ -104,19 +107,19 @@ pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
         }
         let others = status.members.iter().filter(|member| member.voter && member.node_id != status.node_id).count();
         let left = deadline.saturating_duration_since(Instant::now());
-        // Alone there is nobody to hand over to.
+        // A single voter has no successor.
         if others == 0 || left.is_zero() {
             return false;
         }
         match node.transfer_leader(left.min(HAND_OVER_TRY_WITHIN)).await {
             Ok(leader) => {
-                tracing::info!(event = "leadership_handed_over", leader, "another node leads");
+                tracing::info!(event = "leadership_handed_over", leader, "leadership transferred");
                 return true;
             }
             Err(TransferError::NotLeader { .. }) => return true,
             Err(error) => {
-                tracing::warn!(event = "hand_over_failed", %error, "leadership has not moved");
-                // Time enough for the answers to a heartbeat, should it have been elected again.
+                tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed");
+                // Leave time for heartbeat responses, in case this node was re-elected.
                 sleep(HAND_OVER_RETRY_PAUSE.min(left)).await;
                 if node.status().leads() && !node.hears_a_majority() {
                     return false;
@@ -135,7 +138,8 @@ mod tests {
     use crate::consensus::Role;
     use crate::operations::health::tests::{healthy, member};
 
-    /// Leads until a transfer goes well; the answers are given in their order, the last for ever.
+    /// A node that leads until a transfer succeeds. It returns the results in order, and then
+    /// repeats the last.
     struct Scripted {
         answers: Mutex<Vec<Result<u64, TransferError>>>,
         status: Mutex<NodeStatus>,
@@ -174,14 +178,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn leadership_is_offered_again_until_it_has_moved() {
+    async fn transfer_is_retried_until_it_succeeds() {
         let node = Scripted::leader(3, &[Err(TransferError::Deadline), Err(TransferError::NotEligible(2)), Ok(3)]);
         assert!(hand_over(&node, in_a_while()).await);
         assert!(!node.status().leads());
     }
 
     #[tokio::test]
-    async fn a_hand_over_that_never_goes_well_ends_at_the_deadline() {
+    async fn failing_transfer_ends_at_deadline() {
         let node = Scripted::leader(3, &[Err(TransferError::Deadline)]);
         let deadline = Instant::now() + Duration::from_millis(50);
         assert!(!hand_over(&node, deadline).await);
@@ -189,7 +193,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_leader_whose_peers_have_gone_tries_once_and_does_not_wait() {
+    async fn leader_without_majority_tries_only_once() {
         let node = Scripted { hears_a_majority: false, ..Scripted::leader(3, &[Err(TransferError::Deadline)]) };
         // It would wait a minute.
         let deadline = in_a_while();
@@ -198,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_does_not_lead_or_is_alone_does_not_wait() {
+    async fn follower_and_single_voter_do_not_wait() {
         // It would wait a minute.
         let deadline = in_a_while();
         let node = Scripted::leader(1, &[Err(TransferError::Deadline)]);

@@ -1,7 +1,7 @@
-//! The files that a node adds to a debug bundle.
+//! Files that a node contributes to a debug bundle.
 //!
-//! No record of the ledger, no snapshot, nothing of the Raft log's entries: what is wrong with a node shows in how it stands, not in
-//! what its customers bought.
+//! They contain no ledger records, snapshots or Raft log entries: diagnosing a node needs its
+//! state, not its customers' purchases.
 
 use std::path::Path;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::storage::LogPosition;
 
 pub(super) type File = (String, Vec<u8>);
 
-/// Everything, as it is. Blocks.
+/// Collects all files, unredacted. Blocks.
 pub(super) fn all(inside: &Inside, metrics_apart: Duration) -> Vec<File> {
     let mut files = vec![page(inside, "metrics-1.txt")];
     files.push(json_file("build.json", &build_facts()));
@@ -33,7 +33,7 @@ pub(super) fn all(inside: &Inside, metrics_apart: Duration) -> Vec<File> {
         std::thread::sleep(metrics_apart);
         files.push(page(inside, "metrics-2.txt"));
     }
-    // Last, with what the collecting itself was told.
+    // The log comes last, so that it includes lines logged during the collection.
     files.push(text_file("log.txt", inside.log.recent().text()));
     files
 }
@@ -44,7 +44,7 @@ fn json_file(name: &str, value: &Value) -> File {
 
 fn text_file(name: &str, text: String) -> File {
     let mut bytes = text.into_bytes();
-    // Its end, as of a file that is read.
+    // Keep the end, as for files read from disk.
     let too_many = bytes.len().saturating_sub(DEBUG_FILE_BYTES_MAX);
     bytes.drain(..too_many);
     (name.to_owned(), bytes)
@@ -123,12 +123,12 @@ fn digests(inside: &Inside) -> String {
     newest.iter().map(|(index, digest)| format!("{index} {digest}\n")).collect()
 }
 
-/// Bytes and name of each file under `root`.
+/// Lists the size and name of each file under `root`.
 fn listing(root: &Path) -> String {
     let mut lines = Vec::new();
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
-        // What has gone meanwhile is not there.
+        // Skip entries that were deleted in the meantime.
         for entry in std::fs::read_dir(&folder).into_iter().flatten().flatten() {
             match entry.metadata() {
                 Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),

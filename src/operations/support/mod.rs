@@ -1,5 +1,7 @@
-//! What a running node tells those who look into it: its log's level, its metrics, and the files of a debug bundle. Behind
-//! `SupportService` of the operators' port (`transport::support`), which holds the calls to their limits.
+//! Diagnostics of a running node: its log level, its metrics and the files of a debug bundle.
+//!
+//! This is the back end of `SupportService` on the admin port (`transport::admin::support`), which
+//! enforces the request limits.
 
 mod files;
 mod process;
@@ -18,7 +20,7 @@ use crate::storage::{DataDir, RocksLog};
 use crate::transport::ClusterNode;
 use crate::transport::admin::support::LooksInside;
 
-/// A running node, from within.
+/// The state of a running node that the support service exposes.
 pub struct Inside {
     pub node: ClusterNode,
     pub log_store: RocksLog,
@@ -50,16 +52,16 @@ impl LooksInside for Inside {
     fn debug_files(&self, redacted: bool, metrics_apart: Duration) -> Vec<(String, Vec<u8>)> {
         let files = files::all(self, metrics_apart);
         let redactor = self.redactor(redacted);
-        // RocksDB's own log is text, whatever a bit flip makes of it.
+        // RocksDB's own log is text, even if a bit flip has made it invalid UTF-8.
         let clean = |content: Vec<u8>| redactor.clean(&String::from_utf8_lossy(&content)).into_bytes();
         files.into_iter().map(|(name, content)| (name, clean(content))).collect()
     }
 }
 
 impl Inside {
-    fn redactor(&self, is_of_everything: bool) -> Redactor {
+    fn redactor(&self, redact_locations: bool) -> Redactor {
         let config = &self.loaded.config;
-        if !is_of_everything {
+        if !redact_locations {
             return Redactor::of_secrets(config);
         }
         let members = self.node.status().members;

@@ -1,11 +1,13 @@
-//! The process and its machine, as the kernel tells of them. Nothing of other processes, no command line, no environment.
+//! Process and machine statistics from `/proc`, for a debug bundle.
+//!
+//! They exclude other processes, the command line and the environment.
 
 use std::path::Path;
 
 use crate::limits::DEBUG_FILE_BYTES_MAX;
 use crate::storage::end_of_file;
 
-/// Name in a bundle, and where it is read. What a kernel does not have is left out.
+/// Name in the bundle, and source path. Files that the kernel does not provide are skipped.
 const FILES: [(&str, &str); 11] = [
     ("process/status.txt", "/proc/self/status"),
     ("process/limits.txt", "/proc/self/limits"),
@@ -25,7 +27,8 @@ pub(super) fn files() -> Vec<(String, Vec<u8>)> {
     FILES.into_iter().filter_map(read).collect()
 }
 
-/// The kernel makes such a file when it is read, and says that it is empty: there is no end to begin at.
+/// The kernel generates these files on read and reports their size as 0, so reading starts at the
+/// beginning.
 fn from_kernel(path: &Path) -> std::io::Result<Vec<u8>> {
     end_of_file(path, DEBUG_FILE_BYTES_MAX)
 }

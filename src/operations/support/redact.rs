@@ -1,8 +1,9 @@
-//! Takes out of a text what may not leave the machine.
+//! Redaction of sensitive text in debug bundles.
 //!
-//! Two kinds. *Secrets*: what stands in the files that the configuration names. Nothing of ours prints them, and they are taken
-//! out all the same, always. *Names of places*: addresses, paths and the machine's name, which tell strangers about a network; each is
-//! replaced by the configuration key that it stands at, so that what is left still says who talked to whom.
+//! - *Secrets* are the contents of the secret files named in the configuration. stampede never
+//!   prints them, but they are always redacted as a precaution.
+//! - *Locations* are addresses, paths and the host name, which reveal the network's layout. Each is
+//!   replaced by its configuration key, so the text still shows which nodes communicated.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -15,14 +16,15 @@ const IP_ADDRESS: &str = "<ip>";
 
 #[derive(Debug, Default)]
 pub(super) struct Redactor {
-    /// What is replaced by what; the longest first, so that an address goes before its host.
+    /// Pairs of text and replacement, longest first, so that an address is replaced before its
+    /// host.
     known: Vec<(String, String)>,
-    /// Also addresses that nobody named.
+    /// Also mask IP addresses that are not in the configuration.
     masks_addresses: bool,
 }
 
 impl Redactor {
-    /// Takes out secrets alone.
+    /// Redacts only secrets.
     pub(super) fn of_secrets(config: &Config) -> Self {
         let mut known = BTreeMap::new();
         let gateways = [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file];
@@ -32,8 +34,9 @@ impl Redactor {
         Self::new(known, false)
     }
 
-    /// Takes out secrets and names of places. `members`: id, clients' and peers' address of those that the cluster has, whatever
-    /// the configuration says. `files`: of the configuration.
+    /// Redacts secrets and locations. `members` gives the id, client address and peer address of
+    /// each current member, which may differ from the configuration. `files` are the configuration
+    /// files.
     pub(super) fn of_everything<'a>(
         config: &Config,
         members: impl IntoIterator<Item = (u64, &'a str, &'a str)>,
@@ -48,7 +51,7 @@ impl Redactor {
         for (number, file) in (1..).zip(files) {
             add_path(&mut places, file, &format!("config-{number}"));
         }
-        // A secret stays one, also where it is a place's name.
+        // Text that is both a secret and a location is redacted as a secret.
         places.extend(Self::of_secrets(config).known);
         Self::new(places, true)
     }
@@ -67,9 +70,9 @@ impl Redactor {
     }
 }
 
-/// Each line by itself, and all together: a key may be broken over lines.
+/// Returns each line and all lines joined, because a key may be split over several lines.
 fn secrets_in(file: &Path) -> Vec<String> {
-    // What cannot be read here was read at the start, and is nowhere else.
+    // A file that is unreadable now was read at startup, and its contents appear nowhere else.
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
     let joined = lines.concat();
@@ -97,7 +100,7 @@ fn places_of(config: &Config, places: &mut BTreeMap<String, String>) {
     for (key, address) in listeners {
         add_address(places, &address.to_string(), &format!("listen.{key}"));
     }
-    // RocksDB tells it.
+    // RocksDB logs the host name.
     if let Ok(machine) = std::fs::read_to_string("/proc/sys/kernel/hostname") {
         places.entry(machine.trim().to_owned()).or_insert_with(|| "<machine>".to_owned());
     }
@@ -112,14 +115,14 @@ fn places_of(config: &Config, places: &mut BTreeMap<String, String>) {
     }
 }
 
-/// The first name that a place is given stays: a member's before a listener's.
+/// A location keeps its first name, so a member's name wins over a listener's.
 fn add_address(places: &mut BTreeMap<String, String>, address: &str, name: &str) {
     let Some((host, _)) = address.rsplit_once(':') else { return };
     places.entry(address.to_owned()).or_insert_with(|| format!("<{name}>"));
     places.entry(host.to_owned()).or_insert_with(|| format!("<{name}.host>"));
 }
 
-/// As it is written, and as the kernel says it.
+/// Adds the path as written, as an absolute path and with links resolved.
 fn add_path(places: &mut BTreeMap<String, String>, path: &Path, name: &str) {
     let written = path.display().to_string();
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
@@ -132,7 +135,8 @@ fn add_path(places: &mut BTreeMap<String, String>, path: &Path, name: &str) {
     }
 }
 
-/// Where no letter, digit, `-` or `_` stands beside it: a host that is called `a` is not in every word.
+/// Replaces `word` only where no letter, digit, `-` or `_` is adjacent, so that a host named `a`
+/// does not match inside other words.
 fn replace_word(text: &str, word: &str, by: &str) -> String {
     let is_of_word = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
     let mut replaced = String::with_capacity(text.len());
@@ -150,7 +154,7 @@ fn replace_word(text: &str, word: &str, by: &str) -> String {
     replaced + rest
 }
 
-/// IP addresses, with or without a port: the port stays.
+/// Masks IP addresses and keeps their ports.
 fn mask_addresses(text: &str) -> String {
     let is_of_address = |c: char| c.is_ascii_alphanumeric() || ".:[]%".contains(c);
     let mut masked = String::with_capacity(text.len());
@@ -159,7 +163,7 @@ fn mask_addresses(text: &str) -> String {
         masked.push_str(&rest[..start]);
         let end = rest[start..].find(|c| !is_of_address(c)).map_or(rest.len(), |length| start + length);
         let token = &rest[start..end];
-        // At the end of a sentence, or before a word of explanation.
+        // An address may be followed by a full stop or a colon.
         let bare = token.trim_end_matches(['.', ':']);
         match (bare.parse::<SocketAddr>(), bare.parse::<IpAddr>()) {
             (Ok(address), _) => masked.push_str(&format!("{IP_ADDRESS}:{}", address.port())),
@@ -181,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_replaced_by_its_name_and_never_inside_a_word() {
+    fn location_is_replaced_only_as_whole_word() {
         let redactor = redactor(&[("node-1:7701", "<member-1.peer>"), ("node-1", "<member-1.host>"), ("/srv/x", "<data>")]);
         let table = [
             ("peer node-1:7701 is gone", "peer <member-1.peer> is gone"),
@@ -197,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_nobody_named_is_masked_and_nothing_else_is_taken_for_one() {
+    fn masks_unknown_ip_addresses_and_nothing_else() {
         let redactor = redactor(&[]);
         let table = [
             ("from 10.1.2.3:52114.", "from <ip>:52114."),
@@ -214,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_goes_wherever_it_stands_also_when_places_may_stay() {
+    fn secret_is_redacted_everywhere_even_if_locations_are_kept() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("serial.key");
         std::fs::write(&path, "# of 2026\nab12\ncd34\n").unwrap();

@@ -1,5 +1,6 @@
-//! Changes what the log lets through while the node runs, for a time: a node that is left at `debug` fills its disk, so each change
-//! ends by itself.
+//! Temporary changes to the log filter of a running node.
+//!
+//! Every change expires, because a node that is left at `debug` fills its disk.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use super::recent::RecentLines;
 
 type Apply = Box<dyn Fn(&LogFilter) -> Result<(), String> + Send + Sync>;
 
-/// A handle; all clones are of one log.
+/// Handle to the log filter. All clones control the same log.
 #[derive(Clone)]
 pub struct LogControl {
     inner: Arc<Inner>,
@@ -33,13 +34,13 @@ struct Changed {
     until: Instant,
 }
 
-/// What the log lets through.
+/// The current state of the log filter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogState {
     pub filter: LogFilter,
-    /// What it goes back to.
+    /// The filter that applies once the change expires.
     pub configured: LogFilter,
-    /// Until it does; none if it is as configured.
+    /// Time until the change expires; `None` if the configured filter applies.
     pub left: Option<Duration>,
 }
 
@@ -50,7 +51,7 @@ impl fmt::Debug for LogControl {
 }
 
 impl LogControl {
-    /// `apply` puts a filter into force.
+    /// `apply` installs a filter.
     pub(super) fn new(
         configured: LogFilter,
         recent: Arc<RecentLines>,
@@ -74,10 +75,11 @@ impl LogControl {
         &self.inner.recent
     }
 
-    /// For so long, then as configured again. In a runtime.
+    /// Applies `filter` for `within`, then restores the configured one. Must be called in a Tokio
+    /// runtime.
     ///
     /// # Errors
-    /// The log cannot be changed.
+    /// The filter cannot be installed.
     pub fn set(&self, filter: LogFilter, within: Duration) -> Result<(), String> {
         let until = Instant::now() + within;
         {
@@ -85,7 +87,7 @@ impl LogControl {
             (self.inner.apply)(&filter)?;
             *changed = Some(Changed { filter: filter.clone(), until });
         }
-        tracing::warn!(event = "log_level", filter = %filter, for_seconds = within.as_secs(), "the log lets other lines through");
+        tracing::warn!(event = "log_level", filter = %filter, for_seconds = within.as_secs(), "log filter changed temporarily");
         let control = self.clone();
         tokio::spawn(async move {
             sleep_until(until).await;
@@ -94,12 +96,13 @@ impl LogControl {
         Ok(())
     }
 
-    /// As configured, from now on.
+    /// Restores the configured filter now.
     pub fn reset(&self) {
         self.end(|_| true);
     }
 
-    /// A change that another has taken the place of does not end it.
+    /// Restores the configured filter if `is_meant` accepts the current change, so that the expiry
+    /// of a superseded change does not end its successor.
     fn end(&self, is_meant: impl FnOnce(&Changed) -> bool) {
         {
             let mut changed = self.changed();
@@ -107,12 +110,12 @@ impl LogControl {
                 return;
             }
             if let Err(error) = (self.inner.apply)(&self.inner.configured) {
-                tracing::error!(event = "log_level", error, "the log cannot be set back");
+                tracing::error!(event = "log_level", error, "failed to restore the configured log filter");
                 return;
             }
             *changed = None;
         }
-        tracing::warn!(event = "log_level", filter = %self.inner.configured, "the log is as configured again");
+        tracing::warn!(event = "log_level", filter = %self.inner.configured, "configured log filter restored");
     }
 
     fn changed(&self) -> MutexGuard<'_, Option<Changed>> {
@@ -124,7 +127,7 @@ impl LogControl {
 mod tests {
     use super::*;
 
-    /// A log that only notes what is put into force.
+    /// A log that only records the filters that are installed.
     fn control() -> (LogControl, Arc<Mutex<Vec<String>>>) {
         let applied = Arc::<Mutex<Vec<String>>>::default();
         let note = applied.clone();
@@ -136,7 +139,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_ends_by_itself() {
+    async fn change_expires() {
         let (control, applied) = control();
         assert_eq!(control.state().left, None);
         control.set("debug".parse().unwrap(), Duration::from_millis(1)).unwrap();
@@ -148,7 +151,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_end_of_a_change_is_not_that_of_the_next() {
+    async fn expiry_of_superseded_change_keeps_its_successor() {
         let (control, applied) = control();
         control.set("debug".parse().unwrap(), Duration::from_secs(3_600)).unwrap();
         let first = control.changed().clone().unwrap().until;
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reset_is_at_once_and_of_an_unchanged_log_nothing() {
+    async fn reset_is_immediate_and_ignores_unchanged_filter() {
         let (control, applied) = control();
         control.reset();
         control.set("debug".parse().unwrap(), Duration::from_secs(3_600)).unwrap();

@@ -1,8 +1,9 @@
-//! What the log lets through: a level for this program, and one for each library that somebody wants to hear more or less of.
+//! Log filter: one level for stampede, and optional levels for individual libraries.
 //!
-//! `debug` is this program at debug, `info,openraft=debug` also the consensus library. What is not named stays as it is
-//! without a word: this program at `info`, libraries at `warn`, and the consensus library at `error`: it warns at each heartbeat to
-//! a peer that is away, thirty times a second.
+//! `debug` sets stampede to debug, and `info,openraft=debug` sets the consensus library to debug.
+//! Targets that are not named keep their defaults: `info` for stampede, `warn` for libraries and
+//! `error` for openraft. openraft warns on every heartbeat to an unreachable peer, thirty times a
+//! second.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +17,7 @@ use crate::operations::config::LogLevel;
 
 /// The target of this program's own lines.
 const OURS: &str = "stampede";
-/// Libraries that warn of what is told in a line of ours.
+/// Libraries whose warnings repeat what stampede already logs.
 const WARN_TOO_OFTEN: [&str; 1] = ["openraft"];
 /// From most to least severe, as they are written.
 const LEVELS: [(&str, LevelFilter); 6] = [
@@ -49,11 +50,11 @@ impl LogFilter {
     }
 
     pub(super) fn targets(&self) -> Targets {
-        // Libraries are never heard from more than this program is, unless they are named.
+        // A library is never more verbose than stampede unless it is named.
         let libraries = self.ours.min(LevelFilter::WARN);
         let quiet = WARN_TOO_OFTEN.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
-        // The later of one target counts.
+        // If a target appears twice, the later level wins.
         Targets::new().with_default(libraries).with_target(OURS, self.ours).with_targets(quiet).with_targets(others)
     }
 }
@@ -65,7 +66,7 @@ impl FromStr for LogFilter {
     /// Names the part that is at fault, and what is accepted.
     fn from_str(text: &str) -> Result<Self, String> {
         if text.len() > limits::LOG_FILTER_CHARS_MAX {
-            return Err(format!("has {} characters, at most {} are taken", text.len(), limits::LOG_FILTER_CHARS_MAX));
+            return Err(format!("has {} characters, but at most {} are allowed", text.len(), limits::LOG_FILTER_CHARS_MAX));
         }
         let mut filter = Self::of_level(LogLevel::Info);
         for part in text.split(',').map(str::trim) {
@@ -88,7 +89,7 @@ impl fmt::Display for LogFilter {
 
 fn level(text: &str) -> Result<LevelFilter, String> {
     let known = LEVELS.into_iter().find(|(name, _)| *name == text).map(|(_, level)| level);
-    known.ok_or_else(|| format!("{text:?} is no level: {} are", LEVELS.map(|(name, _)| name).join(", ")))
+    known.ok_or_else(|| format!("{text:?} is not a log level: expected one of {}", LEVELS.map(|(name, _)| name).join(", ")))
 }
 
 fn name(level: LevelFilter) -> &'static str {
@@ -98,7 +99,7 @@ fn name(level: LevelFilter) -> &'static str {
 /// A Rust path: `openraft`, `hyper::proto`.
 fn checked_target(text: &str) -> Result<String, String> {
     let is_path = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte));
-    is_path.then(|| text.to_owned()).ok_or_else(|| format!("{text:?} is no name of a library: a-z 0-9 _ and : are taken"))
+    is_path.then(|| text.to_owned()).ok_or_else(|| format!("{text:?} is not a library name: use only a-z 0-9 _ and :"))
 }
 
 #[cfg(test)]
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_level_is_of_this_program_and_libraries_keep_quiet_unless_they_are_named() {
+    fn level_applies_to_stampede_and_only_to_named_libraries() {
         use tracing::Level;
         let table = [
             ("debug", "stampede::consensus", Level::DEBUG, true),
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_reads_back_as_it_is_shown() {
+    fn filter_round_trips_through_text() {
         for text in ["info", "off", "warn,h2=trace,openraft=debug"] {
             assert_eq!(text.parse::<LogFilter>().unwrap().to_string(), text);
         }
@@ -141,17 +142,17 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_filter_is_refused_by_its_part() {
+    fn invalid_filter_error_names_the_bad_part() {
         let table = [
-            ("loud", "\"loud\" is no level: off, error, warn, info, debug, trace are"),
-            ("", "\"\" is no level: off, error, warn, info, debug, trace are"),
-            ("info,open raft=debug", "\"open raft\" is no name of a library: a-z 0-9 _ and : are taken"),
-            ("info,openraft=", "\"\" is no level: off, error, warn, info, debug, trace are"),
+            ("loud", "\"loud\" is not a log level: expected one of off, error, warn, info, debug, trace"),
+            ("", "\"\" is not a log level: expected one of off, error, warn, info, debug, trace"),
+            ("info,open raft=debug", "\"open raft\" is not a library name: use only a-z 0-9 _ and :"),
+            ("info,openraft=", "\"\" is not a log level: expected one of off, error, warn, info, debug, trace"),
         ];
         for (text, told) in table {
             assert_eq!(text.parse::<LogFilter>().unwrap_err(), told);
         }
         let long = "x".repeat(limits::LOG_FILTER_CHARS_MAX + 1);
-        assert_eq!(long.parse::<LogFilter>().unwrap_err(), "has 257 characters, at most 256 are taken");
+        assert_eq!(long.parse::<LogFilter>().unwrap_err(), "has 257 characters, but at most 256 are allowed");
     }
 }

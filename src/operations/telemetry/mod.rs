@@ -1,11 +1,14 @@
-//! The log: one line for each thing that happened, on standard error.
+//! Structured logging: one line per event, on standard error.
 //!
-//! Lines carry `event`, a name that stays: alerts and searches may depend on it (`cluster-config/monitoring/log.md` lists them). No
-//! id of an order, an account or a payment is logged; what happened to those is in the ledger. The libraries below are heard from
-//! warnings on, openraft from errors on ([`LogFilter`] says why): at `debug` it alone would write hundreds of lines for each entry.
-//! The time of a line is what the node's clock shows, as all else that it says of time. What is let through can be changed while the
-//! node runs ([`LogControl`]), and the newest lines are kept in memory for a debug bundle ([`RecentLines`]): where standard error
-//! goes, the node does not know.
+//! Each line has an `event` field with a stable name that alerts and searches may depend on
+//! (`cluster-config/monitoring/log.md` lists them). Ids of orders, accounts and payments are not
+//! logged; their history is in the ledger. Timestamps come from the node's clock, like every other
+//! time that it reports.
+//!
+//! Libraries log from `warn` upwards, and openraft from `error` upwards (see [`LogFilter`]): at
+//! `debug`, openraft alone would write hundreds of lines per entry. [`LogControl`] changes the
+//! filter at run time. [`RecentLines`] keeps the newest lines in memory for debug bundles, because
+//! the node does not know where its standard error goes.
 
 mod control;
 mod filter;
@@ -28,7 +31,7 @@ pub use self::recent::RecentLines;
 use super::config::{Log, LogFormat};
 use crate::clock;
 
-/// Once, before the first line.
+/// Installs the subscriber. Call it once, before anything is logged.
 #[must_use]
 pub fn start(config: &Log) -> LogControl {
     let configured = LogFilter::of_level(config.level);
@@ -36,7 +39,7 @@ pub fn start(config: &Log) -> LogControl {
     let recent = Arc::new(RecentLines::default());
     let lines = tracing_subscriber::fmt::layer().with_writer(Lines(recent.clone())).with_ansi(false).with_timer(Clock);
     let registry = tracing_subscriber::registry().with(filter);
-    // A second start in one process keeps the first: nothing is lost by that.
+    // A second call in the same process keeps the first subscriber, which is harmless.
     let _ = match config.format {
         LogFormat::Json => registry.with(lines.json().flatten_event(true)).try_init(),
         LogFormat::Text => registry.with(lines).try_init(),
@@ -44,7 +47,7 @@ pub fn start(config: &Log) -> LogControl {
     LogControl::new(configured, recent, move |filter| handle.reload(filter.targets()).map_err(|error| error.to_string()))
 }
 
-/// Where lines go: to standard error, and into memory.
+/// Writes each line to standard error and to the in-memory buffer.
 struct Lines(Arc<RecentLines>);
 
 impl<'a> MakeWriter<'a> for Lines {

@@ -1,4 +1,5 @@
-//! The newest lines of the log, in memory: a debug bundle takes them along, wherever standard error goes.
+//! In-memory buffer of the newest log lines, so that a debug bundle can include them wherever
+//! standard error goes.
 
 use std::collections::VecDeque;
 
@@ -18,7 +19,8 @@ struct Kept {
 }
 
 impl RecentLines {
-    /// The oldest lines go when there is no room; of a line that is too long the beginning is kept.
+    /// Appends a line, truncated if it is too long. Evicts the oldest lines when the buffer is
+    /// full.
     pub fn keep(&self, line: &[u8]) {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line: Box<[u8]> = line[..line.len().min(LOG_LINE_KEPT_BYTES_MAX)].into();
@@ -44,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_lines_stay_and_the_oldest_make_room() {
+    fn full_buffer_evicts_oldest_lines() {
         let recent = RecentLines::default();
         let line = |number: usize| format!("{number:0>100}\n");
         let fit = LOG_LINES_KEPT_BYTES / 100;
@@ -57,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_line_without_an_end_the_beginning_is_kept() {
+    fn overlong_line_is_truncated() {
         let recent = RecentLines::default();
         recent.keep(&vec![b'x'; LOG_LINES_KEPT_BYTES]);
         assert_eq!(recent.text().len(), LOG_LINE_KEPT_BYTES_MAX + 1);

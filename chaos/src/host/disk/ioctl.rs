@@ -1,6 +1,8 @@
-//! What Linux can do to a mounted file system beside reading and writing. Each call is safe whatever its outcome: the numbers are
-//! the kernel's own (`include/uapi/linux/fs.h`, `fs/ext4/ext4.h`), and no memory but one integer passes.
-#![expect(unsafe_code, reason = "the kernel offers these as ioctl alone")]
+//! File system ioctls: freeze, thaw and shutdown.
+//!
+//! Each call is memory-safe whatever its outcome: the request numbers are the kernel's
+//! (`include/uapi/linux/fs.h`, `fs/ext4/ext4.h`), and the only memory passed is one integer.
+#![expect(unsafe_code, reason = "the kernel offers these only as ioctls")]
 
 use std::fs::File;
 use std::io;
@@ -15,17 +17,17 @@ mod call {
     nix::ioctl_read!(shut_down, b'X', 125, u32);
 }
 
-/// What is kept of what was written before a shutdown (`EXT4_GOING_FLAGS_*`).
+/// The data that survives a shutdown (`EXT4_GOING_FLAGS_*`).
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Kept {
-    /// Everything: the file system is frozen for a moment, so that whatever is under way has ended.
+    /// All data: the file system is frozen briefly, so that in-flight writes complete.
     All = 0,
-    /// What was synced: nothing more is written, not even the file system's own journal.
+    /// Only synced data: nothing more is written, not even the file system's own journal.
     Synced = 2,
 }
 
 /// # Errors
-/// It is no mount point, or the system refuses.
+/// `at` is not a mount point, or the ioctl fails.
 pub(super) fn freeze(at: &Path) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut level = 0;
@@ -34,10 +36,10 @@ pub(super) fn freeze(at: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// One that is not frozen is left as it is.
+/// Thaws a file system. Does nothing if it is not frozen.
 ///
 /// # Errors
-/// It is no mount point, or the system refuses.
+/// `at` is not a mount point, or the ioctl fails.
 pub fn thaw(at: &Path) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut level = 0;
@@ -49,7 +51,7 @@ pub fn thaw(at: &Path) -> io::Result<()> {
 }
 
 /// # Errors
-/// It is no ext4 file system, or the system refuses.
+/// `at` is not an ext4 file system, or the ioctl fails.
 pub(super) fn shut_down(at: &Path, kept: Kept) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut flags = kept as u32;

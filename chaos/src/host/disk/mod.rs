@@ -1,9 +1,12 @@
-//! A disk for one node: an ext4 file system in a file, mounted from a loop device, that can stand still, fail, and lose its power.
+//! Fault-injectable disk for one node: an ext4 image on a loop device that can stall, fail or lose
+//! power.
 //!
-//! Needs root, on Linux. What was synced outlives a power cut and what was not does not, because it is a real file system that is
-//! shut down under the node and mounted again. Every mount and every freeze is in the run's undo journal before it is made.
+//! It needs root on Linux. A power cut shuts down the real file system under the node and mounts it
+//! again, so synced data survives and unsynced data does not. Every mount and freeze is recorded in
+//! the run's undo journal before it happens.
 //!
-//! Whoever writes to a frozen file system cannot be killed, so the watchdog thaws it too, whatever becomes of this process.
+//! A process that writes to a frozen file system cannot be killed, so the watchdog also thaws it,
+//! even if this process dies.
 
 mod ioctl;
 
@@ -31,20 +34,21 @@ pub struct Disk {
     image: PathBuf,
     at: PathBuf,
     is_mounted: AtomicBool,
-    /// Shut down since it was mounted: until it is mounted again, every access fails.
+    /// The file system was shut down: every access fails until it is mounted again.
     is_dead: AtomicBool,
     journal: Journal,
     watchdog: Watchdog,
 }
 
 impl Disk {
-    /// Within a node's own directory.
+    /// Name of the image file in the node's directory.
     pub const IMAGE: &str = "disk.img";
 
-    /// An empty one of so many bytes, mounted below `directory`.
+    /// Creates an empty disk of `bytes` bytes and mounts it below `directory`.
     ///
     /// # Errors
-    /// No root, no `mkfs.ext4`, no free loop device, no room.
+    /// The process is not root, `mkfs.ext4` is missing, or there is no free loop device or disk
+    /// space.
     pub fn make(directory: &Path, bytes: u64, journal: Journal, watchdog: Watchdog) -> anyhow::Result<Self> {
         let disk = Self {
             image: directory.join(Self::IMAGE),
@@ -54,37 +58,38 @@ impl Disk {
             journal,
             watchdog,
         };
-        File::create(&disk.image).and_then(|file| file.set_len(bytes)).context("making an image")?;
-        std::fs::create_dir(&disk.at).context("making a mount point")?;
-        // Nothing is left to be written later, by a thread of the kernel, into a measured run.
+        File::create(&disk.image).and_then(|file| file.set_len(bytes)).context("creating the disk image")?;
+        std::fs::create_dir(&disk.at).context("creating the mount point")?;
+        // Disable lazy initialisation, so that no kernel thread writes during a measured run.
         let whole = "lazy_itable_init=0,lazy_journal_init=0";
         command("mkfs.ext4", &[&"-q", &"-F", &"-m", &"0", &"-N", &"16384", &"-E", &whole, &disk.image])?;
         disk.mount()?;
         Ok(disk)
     }
 
-    /// Where its files are.
+    /// Returns the mount point.
     #[must_use]
     pub fn at(&self) -> &Path {
         &self.at
     }
 
-    /// It recovers from its journal, if it was not unmounted in order.
+    /// Mounts the disk. ext4 recovers from its journal after an unclean unmount.
     ///
     /// # Errors
-    /// The system refuses, or somebody has kept the dead file system open.
+    /// The mount fails, or a process has kept the shut-down file system open.
     pub fn mount(&self) -> anyhow::Result<()> {
         self.journal.will(&self.undo_mount()).context("writing the undo journal")?;
         command("mount", &[&"-t", &"ext4", &"-o", &"loop", &self.image, &self.at])?;
         self.is_mounted.store(true, Ordering::SeqCst);
-        // A file system that lives on anywhere is mounted as it is, dead too; a node that is started on it would get the blame.
+        // If the old file system is still in use anywhere, the kernel mounts it again in its
+        // shut-down state, and the node would be blamed for the errors.
         let synced = File::open(&self.at).and_then(|root| root.sync_all());
-        synced.with_context(|| format!("{} is still dead: who keeps it in use?", self.at.display()))?;
+        synced.with_context(|| format!("{} is still shut down: check which process keeps it in use", self.at.display()))?;
         self.is_dead.store(false, Ordering::SeqCst);
         Ok(())
     }
 
-    /// Nothing, if it is not mounted. The loop device goes with it.
+    /// Unmounts the disk, if it is mounted, and frees its loop device.
     ///
     /// # Errors
     /// As [`unmount`].
@@ -102,17 +107,17 @@ impl Disk {
         self.is_mounted.load(Ordering::SeqCst)
     }
 
-    /// Its power was cut, and it was not mounted again.
+    /// Returns whether the disk was shut down and has not been mounted again.
     #[must_use]
     pub fn is_dead(&self) -> bool {
         self.is_dead.load(Ordering::SeqCst)
     }
 
-    /// Mounted, alive, and with the room that it had, whatever a fault that was broken off had done to it. Its node must be gone if
-    /// it is dead.
+    /// Restores the disk after an interrupted fault: mounted, working and with its original free
+    /// space. If the disk is shut down, its node must have exited.
     ///
     /// # Errors
-    /// The system refuses, or somebody still uses a dead one.
+    /// A system call fails, or a process still uses the shut-down file system.
     pub fn revive(&self) -> anyhow::Result<()> {
         if self.is_dead() {
             self.unmount()?;
@@ -123,18 +128,20 @@ impl Disk {
         self.make_room()
     }
 
-    /// From now until it is mounted again every access fails, and what was not synced is gone.
+    /// Simulates a power cut: unsynced data is lost, and every access fails until the next mount.
     ///
-    /// Who writes to it must be gone: a power cut leaves nobody to be told anything, and Linux tells an `fdatasync` that is under way
-    /// meanwhile that it succeeded, and loses what it was for (ext4 of Linux 6.18: 20 times in 150 tries).
+    /// All writers must have exited first, as in a real power cut. Otherwise Linux can report
+    /// success for an in-flight `fdatasync` and still lose its data (20 of 150 tries on ext4 in
+    /// Linux 6.18).
     ///
     /// # Errors
-    /// The system refuses.
+    /// The system call fails.
     pub fn cut_power(&self) -> anyhow::Result<()> {
         self.shut_down(Kept::Synced)
     }
 
-    /// From now until it is mounted again every access fails; what was said to be synced is kept, also if it was under way.
+    /// Fails the disk: every access fails until the next mount. Data that was reported as synced is
+    /// kept, even if the sync was in flight.
     ///
     /// # Errors
     /// The system refuses.
@@ -144,32 +151,32 @@ impl Disk {
 
     fn shut_down(&self, kept: Kept) -> anyhow::Result<()> {
         self.is_dead.store(true, Ordering::SeqCst);
-        ioctl::shut_down(&self.at, kept).with_context(|| format!("shutting {} down", self.at.display()))
+        ioctl::shut_down(&self.at, kept).with_context(|| format!("shutting down {}", self.at.display()))
     }
 
-    /// Takes room until so many bytes are free, if more are.
+    /// Allocates space until at most `bytes` bytes are free.
     ///
     /// # Errors
     /// The system refuses.
     pub fn leave(&self, bytes: u64) -> anyhow::Result<()> {
-        let stat = statvfs(&self.at).context("asking for the room on a disk")?;
+        let stat = statvfs(&self.at).context("reading free disk space")?;
         let taken = (stat.blocks_available() * stat.fragment_size()).saturating_sub(bytes);
-        let filler = File::create(self.filler()).context("taking room on a disk")?;
+        let filler = File::create(self.filler()).context("allocating disk space")?;
         if taken > 0 {
-            posix_fallocate(&filler, 0, i64::try_from(taken)?).context("taking room on a disk")?;
+            posix_fallocate(&filler, 0, i64::try_from(taken)?).context("allocating disk space")?;
         }
         Ok(())
     }
 
-    /// Takes what is free of it: who writes is told that there is no room.
+    /// Allocates all free space, so that writes fail with `ENOSPC`.
     ///
     /// # Errors
     /// The system refuses.
     pub fn fill(&self) -> anyhow::Result<()> {
-        // Again, it takes what was given back meanwhile.
+        // A repeated call takes the space that was freed in the meantime.
         let filler = File::options().create(true).append(true).open(self.filler()).context("filling a disk")?;
         let mut filled = filler.metadata()?.len().try_into()?;
-        // Down to what a file system gives at least.
+        // The last chunk size is the file system's block size.
         for chunk in [64 << 20, 1 << 20, 4 << 10] {
             loop {
                 match posix_fallocate(&filler, filled, chunk) {
@@ -182,13 +189,13 @@ impl Disk {
         Ok(())
     }
 
-    /// Takes the filler away, if there is one.
+    /// Removes the filler file, if there is one.
     ///
     /// # Errors
     /// The system refuses.
     pub fn make_room(&self) -> anyhow::Result<()> {
         match std::fs::remove_file(self.filler()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error).context("making room on a disk"),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error).context("freeing disk space"),
             _ => Ok(()),
         }
     }
@@ -197,21 +204,21 @@ impl Disk {
         self.at.join("filler")
     }
 
-    /// From when it returns nothing is written, and who writes waits: until [`Self::thaw`], and not much longer than `lasts`.
+    /// Freezes the file system: writers block until [`Self::thaw`], or until shortly after `lasts`.
     ///
     /// # Errors
-    /// The system refuses, or the watchdog is gone.
+    /// The system call fails, or the watchdog has exited.
     pub fn freeze(&self, lasts: Duration) -> anyhow::Result<()> {
         self.journal.will(&self.undo_freeze()).context("writing the undo journal")?;
-        self.watchdog.will_freeze(&self.at, lasts + limits::FREEZE_SLACK).context("telling the watchdog")?;
+        self.watchdog.will_freeze(&self.at, lasts + limits::FREEZE_SLACK).context("notifying the watchdog")?;
         ioctl::freeze(&self.at).with_context(|| format!("freezing {}", self.at.display()))
     }
 
     /// # Errors
-    /// The system refuses; not, if it is not frozen.
+    /// The system call fails. A disk that is not frozen is not an error.
     pub fn thaw(&self) -> anyhow::Result<()> {
         thaw(&self.at).with_context(|| format!("thawing {}", self.at.display()))?;
-        self.watchdog.thawed(&self.at).context("telling the watchdog")?;
+        self.watchdog.thawed(&self.at).context("notifying the watchdog")?;
         self.journal.done(&self.undo_freeze()).context("writing the undo journal")
     }
 
@@ -224,11 +231,11 @@ impl Disk {
     }
 }
 
-/// Why this machine gives no such disks; found by making one, in a folder below `runs` that is like a run's and goes with it. `tool`:
-/// this program, for the watchdog.
+/// Checks that this machine supports such disks by creating one in a temporary run folder below
+/// `runs`. `tool` is this program, for the watchdog.
 ///
 /// # Errors
-/// That it does not.
+/// The machine does not support them; the error says why.
 pub fn probe(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     ensure!(nix::unistd::geteuid().is_root(), "needs root");
     probe::within(runs, tool, |folder, journal, watchdog| {
@@ -239,29 +246,31 @@ pub fn probe(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     })
 }
 
-/// Whether it was mounted, and this unmounted it.
+/// Unmounts `at`. Returns whether it was mounted and this call unmounted it.
 ///
 /// # Errors
-/// Somebody still uses it, or its mount point cannot be made anew; not, if it is not mounted.
+/// The file system is still in use, or the mount point cannot be recreated.
 pub fn unmount(at: &Path) -> anyhow::Result<bool> {
     if !undo::is_mounted(at)? {
         return Ok(false);
     }
     let unmounted = command("umount", &[&at]);
-    // Tool and watchdog may be at it in the same moment: one of them is told that it is not mounted.
+    // The tool and the watchdog may unmount concurrently, and then one of them fails.
     if unmounted.is_err() && !undo::is_mounted(at)? {
         return Ok(false);
     }
     unmounted?;
-    unmount_copies(at).with_context(|| format!("renewing the mount point {}", at.display()))?;
+    unmount_copies(at).with_context(|| format!("recreating the mount point {}", at.display()))?;
     Ok(true)
 }
 
-/// A mount namespace that was made meanwhile (a container, a service with a `/tmp` of its own) has a copy of the mount, which keeps
-/// the file system and its loop device. Copies go when their mount point is removed (`mount_namespaces(7)`).
+/// Removes copies of the mount. A mount namespace created in the meantime (a container, or a
+/// service with a private `/tmp`) has a copy, which keeps the file system and its loop device
+/// alive. Removing the mount point removes all copies (`mount_namespaces(7)`).
 fn unmount_copies(at: &Path) -> io::Result<()> {
     match std::fs::remove_dir(at) {
-        // What lay under the mount is not the tool's to remove; a copy that stays shows as a loop device that is left.
+        // Files under the mount point are not the tool's to remove. A remaining copy is reported as
+        // a leftover loop device.
         Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(()),
         removed => removed.and_then(|()| std::fs::create_dir(at)),
     }
@@ -273,7 +282,7 @@ fn command(program: &str, arguments: &[&dyn AsRef<std::ffi::OsStr>]) -> anyhow::
         .stdin(Stdio::null())
         .output()
         .with_context(|| format!("starting {program}"))?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{program}: {} ({})", said.trim(), output.status);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{program}: {} ({})", stderr.trim(), output.status);
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! How the tool reaches a node: by a socket that is made where the node is.
+//! Dialer that connects the tool to a node through a socket in the node's network namespace.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ use tower_service::Service;
 use super::Namespace;
 use crate::limits;
 
-/// Connects to addresses of the loopback there; of the machine's own, without a namespace.
+/// Connects to loopback addresses in a namespace, or in the host's network if there is none.
 #[derive(Debug, Clone, Default)]
 pub struct Door(Option<Namespace>);
 
@@ -24,7 +24,7 @@ impl Door {
     }
 
     /// # Errors
-    /// Nobody listens there, or not within [`limits::CONNECT_DEADLINE`].
+    /// The connection is refused, or is not established within [`limits::CONNECT_DEADLINE`].
     pub async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
         let socket = match &self.0 {
             Some(namespace) => namespace.within(TcpSocket::new_v4)??,
@@ -46,11 +46,11 @@ impl Service<Uri> for Door {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        let door = self.clone();
+        let dialer = self.clone();
         Box::pin(async move {
             let address = uri.authority().and_then(|authority| authority.as_str().parse().ok());
             let no_address = || io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} has no address"));
-            door.connect(address.ok_or_else(no_address)?).await.map(TokioIo::new)
+            dialer.connect(address.ok_or_else(no_address)?).await.map(TokioIo::new)
         })
     }
 }

@@ -1,4 +1,4 @@
-//! What becomes of what is on its way from one node to another, and how often that happened.
+//! State of each directed link between nodes, and counters of its effects on traffic.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,41 +14,43 @@ use crate::scenario::{Share, Size};
 pub enum Passage {
     #[default]
     Free,
-    /// Nothing arrives: a proxy keeps it until the link is free again, packets are lost.
+    /// Nothing arrives. A proxy buffers the data until the link is free again; the other back ends
+    /// drop packets.
     Cut,
-    /// Connections end, those that there are and those that are made: of the proxies alone.
+    /// Existing and new connections are reset. Only the proxies support this.
     Reset,
-    /// It arrives, more or less.
+    /// Traffic arrives, subject to an impairment.
     Impaired(Impairment),
 }
 
-/// Of the proxies, `delay` and `jitter` alone: what they carry are bytes of one connection, not packets.
+/// Degradation of a link. The proxies support only `delay` and `jitter`, because they carry byte
+/// streams, not packets.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Impairment {
-    /// Everything comes so much later.
+    /// Fixed delay of all traffic.
     pub delay: Duration,
-    /// ... and up to this more, in its order.
+    /// Maximum random extra delay. It preserves order.
     pub jitter: Duration,
-    /// So many are never heard of.
+    /// Share of packets that are dropped.
     pub loss: Share,
-    /// So many are overtaken by those behind them.
+    /// Share of packets that are overtaken by later ones.
     pub reorder: Share,
-    /// So many arrive twice.
+    /// Share of packets that arrive twice.
     pub duplicate: Share,
-    /// So many have one byte changed, which their receiver must notice.
+    /// Share of packets with one changed byte, which the receiver must detect.
     pub corrupt: Share,
-    /// No more than this a second.
+    /// Bandwidth limit.
     pub bytes_per_s: Option<Size>,
 }
 
-/// What can happen to a packet, or to a chunk of bytes.
+/// An effect of a link on a packet or a chunk of bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hit {
-    /// It met a cut.
+    /// Blocked by a cut.
     Cut,
-    /// It was a whole connection.
+    /// Its connection was reset.
     Reset,
-    /// It was drawn, or met a full queue.
+    /// Dropped at random, or because a queue was full.
     Lost,
     Late,
     Reordered,
@@ -58,11 +60,11 @@ pub enum Hit {
 
 const HITS: usize = 7;
 
-/// Cheap to clone; every clone is the same.
+/// States and counters of all links. Clones are cheap and share them.
 #[derive(Clone)]
 pub struct Matrix {
     passages: Arc<watch::Sender<BTreeMap<Direction, Passage>>>,
-    /// Since the direction was last set, in the order of [`Hit`].
+    /// Counts since the direction was last set, in the order of [`Hit`].
     hits: Arc<BTreeMap<Direction, [AtomicU64; HITS]>>,
 }
 
@@ -76,12 +78,12 @@ impl Matrix {
         self.passages.borrow().get(&direction).copied().unwrap_or_default()
     }
 
-    /// Waits until none of these ways is cut.
+    /// Waits until none of these directions is cut.
     pub(super) async fn until_open(&self, directions: &[Direction]) {
         self.until(|all| !directions.iter().any(|direction| all.get(direction) == Some(&Passage::Cut))).await;
     }
 
-    /// Waits until connections on this way are reset.
+    /// Waits until this direction resets connections.
     pub(super) async fn until_reset(&self, direction: Direction) {
         self.until(|all| all.get(&direction) == Some(&Passage::Reset)).await;
     }

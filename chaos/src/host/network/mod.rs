@@ -1,17 +1,20 @@
-//! The network between the nodes of a drill, and what of it passes: one interface, three back ends, of which the scenario chooses.
+//! Fault-injectable network between the nodes of a drill. The scenario chooses one of three back
+//! ends.
 //!
 //! | back end | nodes | a cut | needs |
 //! |---|---|---|---|
-//! | `proxies` | all on the machine's loopback | keeps what is sent, as TCP would | nothing |
-//! | `switch` | each in a network namespace, on an interface whose other end is the tool's | loses packets | root, TUN |
-//! | `nftables` | each in a network namespace, on a bridge of the kernel's own | loses packets | root, `nft` |
+//! | `proxies` | all on the host's loopback | buffers data, as TCP would | nothing |
+//! | `switch` | each in a network namespace, linked through the tool | drops packets | root, TUN |
+//! | `nftables` | each in a network namespace, on a kernel bridge | drops packets | root, `nft` |
 //!
-//! Clients and operators call nodes past all this: who is cut off from the peers is not cut off from its callers, who must not be
-//! told anything wrong. With a namespace for each node, the tool's own sockets to a node are made in the node's, and call it on the
-//! loopback there ([`Door`]): the machine's own network is never touched, and no address or name on it is taken.
+//! Client and admin requests bypass this network: a node that is partitioned from its peers stays
+//! reachable for its clients, and must not give them wrong responses. If each node has a namespace,
+//! the tool creates its sockets there and connects over that loopback ([`Door`]). The host's
+//! network is never changed, and no address or name on it is used.
 //!
-//! Namespaces without names die with who is in them ([`Namespace`]). The undo journal has them all the same, so that `heal` looks for
-//! whoever is still in one: it is known by the name of its interface, which is the run's.
+//! An unnamed namespace disappears with its last process ([`Namespace`]). The undo journal still
+//! records the namespaces, so that `heal` looks for processes left in them. It recognises them by
+//! their interface, which is named after the run.
 
 mod dialer;
 mod link_state;
@@ -37,34 +40,34 @@ pub use dialer::Door;
 pub use link_state::{Hit, Impairment, Matrix, Passage};
 pub use namespace::Namespace;
 
-/// Node ids: who sends, and to whom.
+/// Node ids of the sender and the receiver.
 pub type Direction = (u16, u16);
 
-/// What a back end does between nodes.
+/// Link control, as implemented by a back end.
 trait Medium: Send + Sync {
     fn set(&self, directions: &[Direction], passage: Passage) -> anyhow::Result<()>;
 
-    /// Since the direction was last set.
+    /// Returns how often `hit` occurred since the direction was last set.
     fn hits(&self, direction: Direction, hit: Hit) -> anyhow::Result<u64>;
 }
 
 pub struct Network {
     directions: Vec<Direction>,
     medium: Box<dyn Medium>,
-    /// As last set; a direction that never was is free.
+    /// The last state set for each direction. A direction that was never set is free.
     passages: Mutex<BTreeMap<Direction, Passage>>,
-    /// What a node dials to call another, if not the other's own address.
+    /// The address that one node dials to reach another, if it is not the other's own.
     dials: BTreeMap<Direction, SocketAddr>,
-    /// Where nodes are, if not in the machine's own network.
+    /// Namespace of each node; empty if the nodes use the host's network.
     namespaces: BTreeMap<u16, Namespace>,
-    /// What was made of them.
+    /// The undo record for the namespaces.
     undo: Option<(PathBuf, Journal, Undo)>,
-    /// What carries between the nodes, if the tool does. They stop with it.
+    /// Tasks that forward traffic between nodes, if the tool does so. They stop on drop.
     _carriers: JoinSet<()>,
 }
 
 impl Network {
-    /// Proxies for nodes that listen for their peers at these addresses.
+    /// Starts proxies for nodes whose peer listeners are at these addresses.
     ///
     /// # Errors
     /// There is no free port.
@@ -77,16 +80,17 @@ impl Network {
         Ok(Self { directions, medium, passages, dials, namespaces, undo: None, _carriers: carriers })
     }
 
-    /// A namespace for each node, and the tool as the switch between them. Packets are hit as the seed says.
+    /// Creates a namespace for each node, with the tool as the switch between them. `seed`
+    /// determines which packets are affected.
     ///
     /// # Errors
-    /// No root, no `ip`, no TUN.
+    /// The process is not root, or `ip` or TUN is missing.
     pub fn switch(nodes: &[u16], seed: u64, run: &Path, journal: Journal) -> anyhow::Result<Self> {
         let (link, undo) = will_make(run, &journal)?;
         let (mut namespaces, mut ends) = (BTreeMap::new(), BTreeMap::new());
         for &node in nodes {
             let namespace = Namespace::make()?;
-            let end = namespace.within(|| tun::open(&link))?.with_context(|| format!("making the TUN device {link}"))?;
+            let end = namespace.within(|| tun::open(&link))?.with_context(|| format!("creating the TUN device {link}"))?;
             set_up(&namespace, node, &link)?;
             namespaces.insert(node, namespace);
             ends.insert(node, end);
@@ -98,10 +102,10 @@ impl Network {
         Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _carriers: carriers })
     }
 
-    /// A namespace for each node, all on one bridge, and rules of the kernel's own.
+    /// Creates a namespace for each node, all on one bridge and filtered by the kernel.
     ///
     /// # Errors
-    /// No root, no `ip`, no `nft`, or a kernel without bridges.
+    /// The process is not root, `ip` or `nft` is missing, or the kernel has no bridge support.
     pub fn nftables(nodes: &[u16], run: &Path, journal: Journal) -> anyhow::Result<Self> {
         let (link, undo) = will_make(run, &journal)?;
         let hub = nftables::make_hub()?;
@@ -118,13 +122,13 @@ impl Network {
         Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _carriers: JoinSet::new() })
     }
 
-    /// What the first node dials to call the second, if not the second's own address.
+    /// Returns the address that the sender dials, if it is not the receiver's own.
     #[must_use]
     pub fn dial(&self, direction: Direction) -> Option<SocketAddr> {
         self.dials.get(&direction).copied()
     }
 
-    /// Where a node is, if not in the machine's own network.
+    /// Returns a node's namespace, or `None` if it uses the host's network.
     #[must_use]
     pub fn namespace(&self, node: u16) -> Option<&Namespace> {
         self.namespaces.get(&node)
@@ -140,14 +144,14 @@ impl Network {
         Ok(())
     }
 
-    /// What passes now, as it was last set.
+    /// Returns the current state of every direction.
     #[must_use]
     pub fn passages(&self) -> BTreeMap<Direction, Passage> {
         let set = self.passages.lock();
         self.directions.iter().map(|direction| (*direction, set.get(direction).copied().unwrap_or_default())).collect()
     }
 
-    /// Everything passes.
+    /// Makes every link free.
     ///
     /// # Errors
     /// The system refuses.
@@ -155,18 +159,19 @@ impl Network {
         self.set(self.directions.iter().copied(), Passage::Free)
     }
 
-    /// Whether that happened to anything on its way since the direction was last [`Self::set`].
+    /// Returns whether `hit` has occurred on this direction since the last [`Self::set`].
     ///
     /// # Errors
-    /// The system does not tell.
+    /// The counters cannot be read.
     pub fn has_hit(&self, direction: Direction, hit: Hit) -> anyhow::Result<bool> {
         Ok(self.medium.hits(direction, hit)? > 0)
     }
 
-    /// Nobody is in a namespace any more. They go when this is dropped, or the tool dies.
+    /// Confirms that no process is left in the namespaces. They disappear when this is dropped or
+    /// the tool dies.
     ///
     /// # Errors
-    /// Somebody is.
+    /// A process is still in one.
     pub fn release(&self) -> anyhow::Result<()> {
         let Some((run, journal, undo)) = &self.undo else { return Ok(()) };
         undo.carry_out(run)?;
@@ -174,7 +179,8 @@ impl Network {
     }
 }
 
-/// Where a node listens for its peers. The same in every run: only who is in the run's namespaces can meet it.
+/// Returns the host of a node's peer listener. It is the same in every run, because it is reachable
+/// only from the run's namespaces.
 #[must_use]
 pub fn host(back_end: BackEnd, node: u16) -> Ipv4Addr {
     match back_end {
@@ -183,7 +189,7 @@ pub fn host(back_end: BackEnd, node: u16) -> Ipv4Addr {
     }
 }
 
-/// Of the private range of RFC 1918.
+/// Returns an address in a private range (RFC 1918).
 fn address(node: u16) -> Ipv4Addr {
     let [high, low] = node.to_be_bytes();
     Ipv4Addr::new(10, 77, high, low)
@@ -194,7 +200,7 @@ fn directions(nodes: impl Iterator<Item = u16> + Clone) -> Vec<Direction> {
     pairs.filter(|(from, to)| from != to).collect()
 }
 
-/// `run`: its folder, as the leftovers scan finds it.
+/// Records the namespaces in the undo journal. `run` is the run's folder.
 fn will_make(run: &Path, journal: &Journal) -> anyhow::Result<(String, Undo)> {
     let link = name_of(&run.canonicalize().with_context(|| format!("finding {}", run.display()))?);
     let undo = Undo::Namespaces { link: link.clone() };
@@ -202,7 +208,7 @@ fn will_make(run: &Path, journal: &Journal) -> anyhow::Result<(String, Undo)> {
     Ok((link, undo))
 }
 
-/// The loopback, for the tool's own calls and the node's, and the link to the peers.
+/// Configures the loopback, which the tool and the node use, and the link to the peers.
 fn set_up(namespace: &Namespace, node: u16, link: &str) -> anyhow::Result<()> {
     let (address, mtu) = (address(node), switch::MTU_BYTES);
     let script = format!(
@@ -219,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_are_next_to_each_other_and_no_two_at_one_address() {
+    fn nodes_get_distinct_addresses_and_all_directions() {
         assert_eq!(host(BackEnd::Switch, 1).to_string(), "10.77.0.1");
         assert_eq!(host(BackEnd::Proxies, 1), host(BackEnd::Proxies, 2));
         assert_eq!(directions([1, 2, 3].into_iter()), [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]);

@@ -1,12 +1,12 @@
-//! A network namespace: interfaces, addresses and filter rules of its own, which nobody outside of it sees.
+//! Unnamed network namespace, with its own interfaces, addresses and filter rules.
 //!
-//! It has no name. It lives as long as a process is in it or somebody holds it open, and takes all that is in it along when it
-//! goes: whatever kills the tool and the nodes removes it, and no heal has to. (A kernel that still tries to send what a killed node
-//! had not sent keeps it so much longer, with nobody in it.) Two drills at once cannot meet in one either, so that in each the same
-//! addresses will do.
+//! It exists while a process is in it or holds it open, and everything in it disappears with it.
+//! Killing the tool and the nodes therefore removes it without `heal`. (The kernel keeps the empty
+//! namespace for as long as it retransmits a killed node's unsent data.) Concurrent drills never
+//! share a namespace, so they can use the same addresses.
 //!
-//! Who works in one is a thread that enters it, and ends: the tool's own threads never leave the machine's network. Sockets and
-//! processes that it makes there stay there.
+//! Work in a namespace runs on a short-lived thread that enters it, so the tool's own threads never
+//! leave the host's network. Sockets and processes created by that thread stay in the namespace.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -17,24 +17,24 @@ use std::thread;
 use anyhow::{Context, ensure};
 use nix::sched::{CloneFlags, setns, unshare};
 
-/// Cheap to clone; every clone is the same.
+/// Handle to a namespace. Clones are cheap and refer to the same one.
 #[derive(Debug, Clone)]
 pub struct Namespace(Arc<File>);
 
 impl Namespace {
-    /// With a loopback of its own, which is down.
+    /// Creates a namespace whose loopback is down.
     ///
     /// # Errors
-    /// No root, or a kernel without them.
+    /// The process is not root, or the kernel has no network namespaces.
     pub(super) fn make() -> anyhow::Result<Self> {
         let made = on_a_thread_of_its_own(|| {
             unshare(CloneFlags::CLONE_NEWNET)?;
             File::open("/proc/thread-self/ns/net")
         });
-        Ok(Self(Arc::new(made?.context("making a network namespace")?)))
+        Ok(Self(Arc::new(made?.context("creating a network namespace")?)))
     }
 
-    /// What `work` opens or starts is in the namespace.
+    /// Runs `work` in the namespace. Sockets and processes that it creates stay there.
     ///
     /// # Errors
     /// It cannot be entered.
@@ -45,26 +45,26 @@ impl Namespace {
         })?
     }
 
-    /// Runs a program there, which reads `script`: what it said.
+    /// Runs a program in the namespace with `script` as its input, and returns its output.
     ///
     /// # Errors
-    /// It is not there, or fails.
+    /// The program is missing or fails.
     pub(super) fn command(&self, program: &str, arguments: &[&str], script: &str) -> anyhow::Result<String> {
         self.within(|| {
             let (input, output, error) = (Stdio::piped(), Stdio::piped(), Stdio::piped());
             let mut command = Command::new(program);
             let spawned = command.args(arguments).stdin(input).stdout(output).stderr(error).spawn();
             let mut child = spawned.with_context(|| format!("starting {program}"))?;
-            // One that ended without reading it says why below.
-            let _unread = child.stdin.take().expect("asked for above").write_all(script.as_bytes());
+            // If the program exits without reading its input, its error is reported below.
+            let _unread = child.stdin.take().expect("stdin is piped").write_all(script.as_bytes());
             let output = child.wait_with_output().with_context(|| format!("waiting for {program}"))?;
-            let said = String::from_utf8_lossy(&output.stderr);
-            ensure!(output.status.success(), "{program}: {} ({})", said.trim(), output.status);
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            ensure!(output.status.success(), "{program}: {} ({})", stderr.trim(), output.status);
             Ok(String::from_utf8_lossy(&output.stdout).into_owned())
         })?
     }
 
-    /// What programs call it that are started by this process.
+    /// Returns a path through which child processes can refer to the namespace.
     pub(super) fn path(&self) -> String {
         use std::os::fd::AsRawFd;
         format!("/proc/{}/fd/{}", std::process::id(), self.0.as_raw_fd())
@@ -74,6 +74,6 @@ impl Namespace {
 fn on_a_thread_of_its_own<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     thread::scope(|scope| {
         let thread = thread::Builder::new().name("namespace".into()).spawn_scoped(scope, work)?;
-        Ok(thread.join().expect("a panic on it is one here"))
+        Ok(thread.join().expect("the namespace thread panicked"))
     })
 }

@@ -1,7 +1,9 @@
-//! Nodes on a bridge of the kernel's, and cuts as rules in the receiver's namespace: the tool is on no packet's way.
+//! nftables back end: nodes share a kernel bridge, and a cut is a rule in the receiver's namespace.
+//! No packet passes through the tool.
 //!
-//! A cut from i to j is a table of j's own that drops what i sends. It counts from nothing, as it is made anew each time, and goes with
-//! the cut; and all go with the namespace. The bridge is in a namespace of its own, in which no process is.
+//! A cut from i to j is a table in j's namespace that drops packets from i. The table is recreated
+//! for each cut, so its counter starts at zero. It is deleted when the cut ends, or with the
+//! namespace. The bridge has its own namespace, which contains no process.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -20,7 +22,7 @@ pub(super) fn make_hub() -> anyhow::Result<Namespace> {
     Ok(hub)
 }
 
-/// The node's end is named `link`.
+/// Connects a node to the bridge with a veth pair. The node's end is named `link`.
 pub(super) fn plug_in(hub: &Namespace, namespace: &Namespace, node: u16, link: &str) -> anyhow::Result<()> {
     let there = namespace.path();
     let script = format!(
@@ -31,7 +33,7 @@ pub(super) fn plug_in(hub: &Namespace, namespace: &Namespace, node: u16, link: &
 }
 
 pub(super) struct Rules {
-    /// Held open: it goes with it.
+    /// Keeps the bridge's namespace alive.
     _hub: Namespace,
     namespaces: BTreeMap<u16, Namespace>,
 }
@@ -43,19 +45,19 @@ impl Rules {
 }
 
 impl Medium for Rules {
-    /// All cuts of one receiver at one moment.
+    /// Applies all changes for one receiver atomically.
     fn set(&self, directions: &[Direction], passage: Passage) -> anyhow::Result<()> {
         for (to, namespace) in &self.namespaces {
             let senders = directions.iter().filter(|(_, receiver)| receiver == to).map(|(from, _)| *from);
             let mut script = String::new();
             for from in senders {
-                // The first makes the second one's error impossible.
+                // Declare the table first, so that deleting it cannot fail.
                 let table = table(from);
                 writeln!(script, "table inet {table}\ndelete table inet {table}")?;
                 match passage {
                     Passage::Free => {}
                     Passage::Cut => script.push_str(&cut(from)),
-                    Passage::Reset | Passage::Impaired(_) => bail!("nftables cuts links and does nothing else to them"),
+                    Passage::Reset | Passage::Impaired(_) => bail!("the nftables back end can only cut links"),
                 }
             }
             if !script.is_empty() {
@@ -70,7 +72,7 @@ impl Medium for Rules {
             return Ok(0);
         }
         let listed = self.namespaces[&to].command("nft", &["-j", "list", "ruleset"], "")?;
-        let listed: Value = serde_json::from_str(&listed).context("what nft lists")?;
+        let listed: Value = serde_json::from_str(&listed).context("parsing the output of nft")?;
         Ok(packets(&listed, &table(from)))
     }
 }
@@ -91,7 +93,8 @@ fn cut(from: u16) -> String {
     )
 }
 
-/// That the rules of a table met; none, without one (libnftables-json(5)).
+/// Returns the number of packets that matched the rules of `table`; 0 if there is no such table
+/// (libnftables-json(5)).
 fn packets(ruleset: &Value, table: &str) -> u64 {
     let rules = ruleset["nftables"].as_array().into_iter().flatten().map(|object| &object["rule"]);
     let statements = rules.filter(|rule| rule["table"] == table).filter_map(|rule| rule["expr"].as_array()).flatten();
@@ -105,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_rule_of_a_cut_dropped_is_read_from_what_nft_lists() {
+    fn dropped_packets_are_read_from_nft_output() {
         let rule = |table: &str, packets: u64| {
             let counter = json!({"counter": {"packets": packets, "bytes": 60 * packets}});
             json!({"rule": {"table": table, "expr": [{"match": {"right": "10.77.0.1"}}, counter, {"drop": null}]}})

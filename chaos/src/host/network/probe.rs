@@ -1,4 +1,5 @@
-//! Whether a back end with namespaces works on this machine: found by making one, and passing and cutting a packet.
+//! Capability probe for the network back ends: creates a network, delivers one packet and drops
+//! another.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,19 +14,19 @@ use crate::host::undo::Journal;
 use crate::limits;
 use crate::scenario::BackEnd;
 
-/// Between two looks whether the packet met the cut.
+/// Interval between checks of whether the packet was dropped.
 const LOOK_PAUSE: Duration = Duration::from_millis(5);
-/// Of the discard service: whoever should listen there is used to it.
+/// Port of the discard service, so that any real listener ignores the traffic.
 const PORT: u16 = 9;
 
-/// `directory`: empty.
+/// Probes `back_end`. `directory` must be empty.
 ///
 /// # Errors
-/// It does not work, and why.
+/// The back end does not work on this machine; the error says why.
 pub fn probe(back_end: BackEnd, directory: &Path) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let journal = Journal::create(directory).context("making an undo journal")?;
+        let journal = Journal::create(directory).context("creating the undo journal")?;
         let network = match back_end {
             BackEnd::Proxies => Network::proxies(&[1, 2].map(|node| (node, ([127, 0, 0, 1], PORT).into())).into()).await?,
             BackEnd::Switch => Network::switch(&[1, 2], 1, directory, journal)?,
@@ -40,7 +41,7 @@ pub fn probe(back_end: BackEnd, directory: &Path) -> anyhow::Result<()> {
 
 async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
     let socket = |node: u16, port: u16| {
-        let namespace = network.namespace(node).context("a node without a namespace")?;
+        let namespace = network.namespace(node).context("the node has no namespace")?;
         let socket = namespace.within(|| std::net::UdpSocket::bind((address(node), port)))??;
         socket.set_nonblocking(true)?;
         anyhow::Ok(UdpSocket::from_std(socket)?)
@@ -50,7 +51,10 @@ async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
     let mut heard = [0; 8];
     let sent = from.send_to(b"passes", there).await.context("sending a packet")?;
     let arrived = timeout(limits::PROBE_DEADLINE, to.recv(&mut heard)).await;
-    ensure!(arrived.context("a packet that should pass does not arrive")?? == sent, "a packet arrives and is another");
+    ensure!(
+        arrived.context("a packet on a free link did not arrive")?? == sent,
+        "the received packet differs from the one sent"
+    );
     network.set([(1, 2)], Passage::Cut)?;
     from.send_to(b"is lost", there).await.context("sending a packet")?;
     let is_cut = async {
@@ -59,6 +63,6 @@ async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
         }
         anyhow::Ok(())
     };
-    timeout(limits::PROBE_DEADLINE, is_cut).await.context("a packet does not meet the cut")??;
+    timeout(limits::PROBE_DEADLINE, is_cut).await.context("a packet on a cut link was not dropped")??;
     network.heal()
 }

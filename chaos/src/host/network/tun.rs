@@ -1,5 +1,5 @@
-//! A network interface whose other end is a file: what the kernel sends through it is read there, and what is written there arrives.
-#![expect(unsafe_code, reason = "the kernel offers to make one as ioctl alone")]
+//! TUN device: a network interface whose packets the tool reads and writes through a file.
+#![expect(unsafe_code, reason = "the kernel creates a TUN device only through ioctls")]
 
 use std::ffi::c_char;
 use std::fs::File;
@@ -12,19 +12,20 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 mod call {
-    // The kernel's own numbers (`include/uapi/linux/if_tun.h`). What the first points at is larger than its name says.
+    // Request numbers from `include/uapi/linux/if_tun.h`. The first is declared with an `int`, but
+    // takes an `ifreq`.
     nix::ioctl_write_ptr!(set_interface, b'T', 202, i32);
     nix::ioctl_write_int!(set_persistent, b'T', 203);
 }
 
-/// Makes the interface `name` in the namespace of this thread, which stays there until the namespace goes: it is how the machine is
-/// asked whose the namespace is.
+/// Creates the interface `name` in this thread's namespace. It persists until the namespace
+/// disappears, because it identifies the run that owns the namespace.
 ///
 /// # Errors
-/// No root, no `/dev/net/tun`, or the name is taken or too long.
+/// The process is not root, `/dev/net/tun` is missing, or the name is in use or too long.
 pub(super) fn open(name: &str) -> io::Result<File> {
     let device = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open("/dev/net/tun")?;
-    // SAFETY: a structure of numbers, for which nothing but zeros is fine.
+    // SAFETY: `ifreq` is plain data, for which all zeros is valid.
     let mut request: ifreq = unsafe { std::mem::zeroed() };
     if name.len() >= request.ifr_name.len() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("the interface name {name} is too long")));
@@ -32,8 +33,8 @@ pub(super) fn open(name: &str) -> io::Result<File> {
     for (at, byte) in request.ifr_name.iter_mut().zip(name.bytes()) {
         *at = c_char::from_ne_bytes([byte]);
     }
-    // Packets as they are, with nothing before them.
-    request.ifr_ifru.ifru_flags = i16::try_from(libc::IFF_TUN | libc::IFF_NO_PI).expect("flags of 16 bits");
+    // Raw packets, without a packet information prefix.
+    request.ifr_ifru.ifru_flags = i16::try_from(libc::IFF_TUN | libc::IFF_NO_PI).expect("the flags fit in 16 bits");
     // SAFETY: the descriptor is open, and the kernel reads and writes this one structure.
     unsafe { call::set_interface(device.as_raw_fd(), (&raw mut request).cast::<i32>()) }?;
     // SAFETY: the descriptor is open, and the argument is a number.
@@ -41,20 +42,20 @@ pub(super) fn open(name: &str) -> io::Result<File> {
     Ok(device)
 }
 
-/// The tool's end of one.
+/// The tool's end of a TUN device.
 pub(super) struct Tun(AsyncFd<File>);
 
 impl Tun {
-    /// Within a tokio runtime.
+    /// Must be called in a Tokio runtime.
     ///
     /// # Errors
-    /// The runtime cannot watch it.
+    /// The device cannot be registered with the runtime.
     pub(super) fn new(device: File) -> io::Result<Self> {
-        // SAFETY: a file owns its descriptor: the same one, open as long as it lives.
+        // SAFETY: a `File` owns its descriptor, which stays the same and stays open while it lives.
         Ok(Self(unsafe { AsyncFd::register_with_interest(device, Interest::READABLE) }?))
     }
 
-    /// The length of the next packet.
+    /// Reads the next packet and returns its length.
     ///
     /// # Errors
     /// The interface is gone.
@@ -65,7 +66,7 @@ impl Tun {
     /// Never waits.
     ///
     /// # Errors
-    /// It was not taken: the interface is down, or its packet is none.
+    /// The interface is down, or the packet is invalid.
     pub(super) fn write(&self, packet: &[u8]) -> io::Result<()> {
         self.0.get_ref().write(packet).map(drop)
     }

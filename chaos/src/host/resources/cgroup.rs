@@ -1,8 +1,10 @@
-//! Where the machine lets control groups be made, and what their files are called: version 1 has a tree for each controller,
-//! version 2 one for all (cgroups(7); the kernel's `admin-guide/cgroup-v1` and `admin-guide/cgroup-v2.rst`).
+//! Choice of the parent for a run's control groups. Version 1 has one hierarchy per controller, and
+//! version 2 a single one (cgroups(7); the kernel's `admin-guide/cgroup-v1` and
+//! `admin-guide/cgroup-v2.rst`).
 //!
-//! A group is made as near to the tool's own as can be, so that whatever limits the tool limits its nodes still. Nothing is switched
-//! on that is not on already: a group of version 2 that lets no controller through to its children is none to make one in.
+//! Groups are created as close to the tool's own as possible, so that the tool's limits also apply
+//! to its nodes. The tool never enables a controller, so a version 2 group that does not already
+//! enable them for its children cannot be the parent.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,7 +15,7 @@ use anyhow::{Context, bail};
 
 use crate::host::undo::mount_table;
 
-/// Of the file system's type.
+/// The cgroup version, from the file system type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Version {
     One,
@@ -23,7 +25,7 @@ pub(super) enum Version {
 const CPU: &str = "cpu";
 const MEMORY: &str = "memory";
 
-/// Where groups are made: the same place for both in version 2.
+/// Parent directories for new groups. In version 2 both are the same.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Places {
     pub(super) version: Version,
@@ -31,25 +33,25 @@ pub(super) struct Places {
     pub(super) memory: PathBuf,
 }
 
-/// A mounted tree.
+/// A mounted cgroup hierarchy.
 #[derive(Debug, PartialEq, Eq)]
 struct Tree {
     version: Version,
     at: PathBuf,
-    /// What of the whole tree is mounted there.
+    /// The part of the hierarchy that is mounted there.
     root: PathBuf,
-    /// Of version 1.
+    /// Empty in version 2.
     controllers: Vec<String>,
 }
 
 /// # Errors
-/// No tree has both controllers for groups below the tool's own, or above it.
+/// Neither the tool's own group nor an ancestor offers both controllers to its children.
 pub(super) fn places() -> anyhow::Result<Places> {
     let own = fs::read_to_string("/proc/self/cgroup").context("reading /proc/self/cgroup")?;
     find(&trees()?, &own, |group| fs::read_to_string(group.join("cgroup.subtree_control")).unwrap_or_default())
 }
 
-/// `passed_on`: the controllers that a group of version 2 lets through to its children.
+/// `passed_on` returns the controllers that a version 2 group enables for its children.
 fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyhow::Result<Places> {
     let one = |controller: &str| {
         let tree = trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;
@@ -61,25 +63,29 @@ fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyho
         return Ok(Places { version: Version::One, cpu, memory });
     }
     let two = trees.iter().find(|tree| tree.version == Version::Two);
-    let Some((tree, path)) = two.zip(own_path(own, str::is_empty)) else { bail!("no control groups are mounted here") };
+    let Some((tree, path)) = two.zip(own_path(own, str::is_empty)) else {
+        bail!("no control groups are mounted on this machine")
+    };
     let lets_through = |group: &&Path| {
         let names = passed_on(group);
         [CPU, MEMORY].iter().all(|wanted| names.split_whitespace().any(|name| name == *wanted))
     };
     let own = own_group(tree, path);
     let place = own.ancestors().take_while(|group| group.starts_with(&tree.at)).find(lets_through);
-    let place = place
-        .with_context(|| format!("no control group from {} upwards has both cpu and memory for its children", own.display()))?;
+    let place = place.with_context(|| {
+        format!("no control group from {} upwards enables both cpu and memory for its children", own.display())
+    })?;
     Ok(Places { version: Version::Two, cpu: place.to_owned(), memory: place.to_owned() })
 }
 
-/// `/proc/self/cgroup`: a number, names of controllers (none in version 2), and a path, with colons between.
+/// Parses `/proc/self/cgroup`. Each line has a number, controller names (none in version 2) and a
+/// path, separated by colons.
 fn own_path(own: &str, is_wanted: impl Fn(&str) -> bool) -> Option<&Path> {
     let mut lines = own.lines().filter_map(|line| line.split_once(':')?.1.split_once(':'));
     lines.find(|(names, _)| is_wanted(names)).map(|(_, path)| Path::new(path))
 }
 
-/// The root of what is mounted, if the tool's own is not below it.
+/// Returns the tool's own group, or the root of the mount if that group is not below it.
 fn own_group(tree: &Tree, path: &Path) -> PathBuf {
     path.strip_prefix(&tree.root).map_or_else(|_| tree.at.clone(), |below| tree.at.join(below))
 }
@@ -99,10 +105,10 @@ fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree>
     Some(Tree { version, at, root, controllers })
 }
 
-/// Groups whose names begin so, wherever they are.
+/// Finds the groups whose names start with `prefix`, in every hierarchy.
 ///
 /// # Errors
-/// The machine does not tell.
+/// The mount table cannot be read.
 pub(super) fn groups_named(prefix: &str) -> io::Result<BTreeSet<PathBuf>> {
     let mut found = BTreeSet::new();
     for tree in trees()? {
@@ -111,7 +117,7 @@ pub(super) fn groups_named(prefix: &str) -> io::Result<BTreeSet<PathBuf>> {
     Ok(found)
 }
 
-/// What goes in this moment, or may not be looked into, has none of ours.
+/// Skips directories that vanish or are unreadable: they contain none of the tool's groups.
 fn collect(group: &Path, prefix: &str, found: &mut BTreeSet<PathBuf>) {
     for entry in fs::read_dir(group).into_iter().flatten().flatten() {
         if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
@@ -124,10 +130,10 @@ fn collect(group: &Path, prefix: &str, found: &mut BTreeSet<PathBuf>) {
     }
 }
 
-/// It is a directory of a tree of groups, by its path.
+/// Returns whether the path lies inside a cgroup hierarchy.
 ///
 /// # Errors
-/// The machine does not tell.
+/// The mount table cannot be read.
 pub(super) fn is_in_a_tree(group: &Path) -> io::Result<bool> {
     Ok(trees()?.iter().any(|tree| group.starts_with(&tree.at) && group != tree.at))
 }
@@ -141,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn of_version_1_each_controller_has_its_tree_and_the_tool_its_own_group_there() {
+    fn version_1_uses_own_group_in_each_hierarchy() {
         let trees = [
             of("cgroup2", "/sys/fs/cgroup/unified", "/", "rw"),
             of("cgroup", "/sys/fs/cgroup/cpu,cpuacct", "/", "rw,cpu,cpuacct"),
@@ -154,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn of_version_2_a_group_is_made_where_both_controllers_are_let_through() {
+    fn version_2_uses_nearest_ancestor_with_both_controllers() {
         let trees = [of("cgroup2", "/sys/fs/cgroup", "/", "rw,nsdelegate")];
         let own = "0::/user.slice/user-0.slice/session-1.scope\n";
         let passed_on = |group: &Path| match group.to_str() {
@@ -172,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_tree_of_groups_has_no_groups() {
+    fn other_file_systems_have_no_groups() {
         assert_eq!(tree("ext4".into(), "/".into(), "/".into(), "rw,cpu,memory"), None);
         assert!(!is_in_a_tree(Path::new("/tmp/drill-1")).unwrap() && !is_in_a_tree(Path::new("/")).unwrap());
         assert_eq!(groups_named("no group is named so").unwrap(), BTreeSet::new());

@@ -1,5 +1,6 @@
-//! How many files and connections a process that runs may have open: `prlimit(2)`, on Linux. It needs no root for processes of one's own,
-//! and is gone with the process.
+//! File descriptor limit of a running process, set with `prlimit(2)` on Linux.
+//!
+//! It needs no root for the user's own processes, and ends with the process.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,32 +8,33 @@ use std::fs;
 use anyhow::Context;
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
-/// From now on it may open so many more, and what it has open it keeps: the limit that was set for that, for [`are_gone`]. It is one of the
-/// descriptors' numbers, of which the lowest that is free is given out next.
+/// Lets the process open only `spare` more descriptors; open ones are unaffected. Returns the new
+/// limit, for [`are_gone`]. The limit bounds descriptor numbers, and the kernel always assigns the
+/// lowest free one.
 ///
 /// # Errors
-/// There is no such process, or it is another's.
+/// The process does not exist, or belongs to another user.
 pub fn leave(pid: u32, spare: u32) -> anyhow::Result<u64> {
     let taken = numbers(pid)?;
     let mut free = (0..).filter(|number| !taken.contains(number));
-    let limit = free.nth(spare as usize).context("a number beyond all that are taken is free")?;
+    let limit = free.nth(spare as usize).context("no descriptor number is free")?;
     set(pid, Rlimit { current: Some(limit), ..own() })?;
     Ok(limit)
 }
 
-/// None is left of those below the limit.
+/// Returns whether every descriptor below `limit` is in use.
 ///
 /// # Errors
-/// There is no such process, or it is another's.
+/// The process does not exist, or belongs to another user.
 pub fn are_gone(pid: u32, limit: u64) -> anyhow::Result<bool> {
     let taken = numbers(pid)?;
     Ok((0..limit).all(|number| taken.contains(&number)))
 }
 
-/// It may open as many as this process may, by which it was started.
+/// Restores the limit to that of this process, which started it.
 ///
 /// # Errors
-/// There is no such process, or it is another's.
+/// The process does not exist, or belongs to another user.
 pub fn lift(pid: u32) -> anyhow::Result<()> {
     set(pid, own())
 }
@@ -42,13 +44,13 @@ fn own() -> Rlimit {
 }
 
 fn set(pid: u32, limit: Rlimit) -> anyhow::Result<()> {
-    let process = i32::try_from(pid).ok().and_then(Pid::from_raw).context("no process id")?;
+    let process = i32::try_from(pid).ok().and_then(Pid::from_raw).context("invalid process id")?;
     prlimit(Some(process), Resource::Nofile, limit).with_context(|| format!("limiting the descriptors of process {pid}"))?;
     Ok(())
 }
 
 pub(super) fn numbers(pid: u32) -> anyhow::Result<BTreeSet<u64>> {
-    let open = fs::read_dir(format!("/proc/{pid}/fd")).with_context(|| format!("looking at what process {pid} has open"))?;
+    let open = fs::read_dir(format!("/proc/{pid}/fd")).with_context(|| format!("listing the descriptors of process {pid}"))?;
     Ok(open.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
 }
 
@@ -59,7 +61,8 @@ mod tests {
 
     use super::*;
 
-    /// It has answered: its loader opens and closes nothing any more.
+    /// Starts a process and waits for its first output, after which its loader opens and closes no
+    /// more files.
     fn sleeps() -> Child {
         let mut child = Command::new("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         child.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
@@ -68,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_keeps_what_it_has_open_and_may_open_so_many_more() {
+    fn limit_keeps_open_descriptors_and_allows_spare_ones() {
         let mut child = sleeps();
         let pid = child.id();
         let taken = numbers(pid).unwrap();

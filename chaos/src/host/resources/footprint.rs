@@ -1,4 +1,4 @@
-//! What a node has taken of the machine, as the kernel counts it: the node itself is not asked.
+//! Resource usage of a node, as measured by the kernel and not reported by the node.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,7 +8,8 @@ use std::path::Path;
 use super::descriptors;
 use crate::history::Footprint;
 
-/// Of the process and its data directory. `None`: it has ended, or this system has no `/proc`. Blocks.
+/// Measures a process and its data directory. Returns `None` if the process has exited or there is
+/// no `/proc`. Blocks.
 #[must_use]
 pub fn of(pid: u32, data: &Path) -> Option<Footprint> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
@@ -27,8 +28,9 @@ pub fn of(pid: u32, data: &Path) -> Option<Footprint> {
     })
 }
 
-/// On the disk of `folder`: holes in files are none, a file with several names counts once, and what is mounted within is counted by the
-/// file that it is in. Files that go while they are counted are not counted.
+/// Returns the disk space used below `folder`. Holes do not count, hard-linked files count once,
+/// and a nested mount counts only through its image file. Files deleted during the scan are
+/// skipped.
 #[must_use]
 pub fn bytes_below(folder: &Path) -> u64 {
     let Ok(device) = fs::metadata(folder).map(|metadata| metadata.dev()) else { return 0 };
@@ -51,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_log_is_counted_apart_and_what_a_snapshot_shares_with_the_ledger_once() {
+    fn log_is_counted_separately_and_hard_links_once() {
         let data = tempfile::tempdir().unwrap();
         let at = |path: &str| data.path().join(path);
         for folder in ["log", "ledger/1", "snapshots/7"] {

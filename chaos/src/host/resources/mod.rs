@@ -1,8 +1,9 @@
-//! What a node may take of the machine: so much of a processor and so much memory, by a control group of its own, and so many
-//! descriptors, by a limit of its process ([`descriptors`]).
+//! Resource limits for a node: CPU and memory through its own control group, and file descriptors
+//! through a process limit ([`descriptors`]).
 //!
-//! Groups need root, on Linux. A node's process is moved into its group when it has just been started, so that all of its memory counts. Each is
-//! in the run's undo journal before it is made, and goes when the process is gone; the limit of a process goes with the process.
+//! Control groups need root on Linux. A node's process joins its group right after it starts, so
+//! that all of its memory is counted. Each group is recorded in the run's undo journal before it is
+//! created, and removed after the process exits. A process limit ends with the process.
 
 mod cgroup;
 pub mod descriptors;
@@ -21,27 +22,28 @@ use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::Share;
 use cgroup::Version;
 
-/// In which a limited share of a processor is counted, microseconds: the kernel's own, unless somebody changed it, and that of containers.
+/// Accounting period of a CPU quota, in microseconds: the default of the kernel and of containers.
 const PERIOD_US: u64 = 100_000;
-/// How long a node that has a share of a core at all times runs at once, microseconds. It stands still so briefly that it is a slow machine,
-/// and not one that pauses; the kernel's least is 1,000.
+/// Quota per period of a node with a permanent CPU share, in microseconds. It is short so that the
+/// node looks like a slow machine, not one that pauses. The kernel's minimum is 1,000.
 const SLOW_RUNS_US: u64 = 2_000;
 
-/// One node's.
+/// The control group of one node.
 pub struct Group {
     version: Version,
     cpu: PathBuf,
     memory: PathBuf,
-    /// Of one core, when nothing is wrong.
+    /// The node's share of one core when no fault is active.
     cpu_share: Option<Share>,
     journal: Journal,
 }
 
 impl Group {
-    /// An empty one, without limits but that of `cpu_share`. `run`: its folder, as the leftovers scan finds it.
+    /// Creates an empty group, limited only by `cpu_share`. `run` is the run's folder, as the
+    /// leftovers scan resolves it.
     ///
     /// # Errors
-    /// No root, or no controllers for processor and memory.
+    /// The process is not root, or the CPU and memory controllers are unavailable.
     pub fn make(run: &Path, node: u16, cpu_share: Option<Share>, journal: Journal) -> anyhow::Result<Self> {
         let places = cgroup::places()?;
         let name = format!("{}-{node}", name_of(run));
@@ -49,26 +51,26 @@ impl Group {
         let group = Self { version: places.version, cpu, memory, cpu_share, journal };
         for at in group.directories() {
             group.journal.will(&undo(at)).context("writing the undo journal")?;
-            fs::create_dir(at).with_context(|| format!("making the control group {}", at.display()))?;
+            fs::create_dir(at).with_context(|| format!("creating the control group {}", at.display()))?;
         }
         group.limit_cpu(None)?;
         Ok(group)
     }
 
-    /// In version 2 it is one.
+    /// Returns the group's directories. Version 2 has only one.
     fn directories(&self) -> BTreeSet<&Path> {
         [self.cpu.as_path(), self.memory.as_path()].into()
     }
 
-    /// The process, and those that it starts from now on.
+    /// Moves a process into the group. Its future children inherit the group.
     ///
     /// # Errors
-    /// It is gone.
+    /// The process has exited.
     pub fn take_in(&self, pid: u32) -> anyhow::Result<()> {
         self.directories().into_iter().try_for_each(|at| write(&at.join("cgroup.procs"), &pid.to_string()))
     }
 
-    /// `None`: as much as it has when nothing is wrong.
+    /// Limits the CPU to a share of one core. `None` restores the node's normal share.
     ///
     /// # Errors
     /// The system refuses.
@@ -89,16 +91,17 @@ impl Group {
         }
     }
 
-    /// How often it has wanted more of a processor than it may have.
+    /// Returns how often the group was throttled.
     ///
     /// # Errors
-    /// The system does not tell.
+    /// The counter cannot be read.
     pub fn times_throttled(&self) -> anyhow::Result<u64> {
         count(&self.cpu.join("cpu.stat"), "nr_throttled")
     }
 
-    /// `None`: as much as there is. Version 1 goes no lower than what is in use and cannot be taken back; then any more that it wants is
-    /// too much, and who wants the limit itself asks again.
+    /// Limits the memory. `None` removes the limit. Version 1 rejects a limit below the
+    /// unreclaimable usage. The limit is then set to the current usage, so that any growth exceeds
+    /// it, and the caller may retry.
     ///
     /// # Errors
     /// The system refuses.
@@ -119,20 +122,20 @@ impl Group {
     fn leave_what_is_in_use(&self, at: &Path) -> anyhow::Result<()> {
         const TRIES_MAX: u32 = 100;
         for _ in 0..TRIES_MAX {
-            // It may have grown when this is written; its end leaves nothing in use.
+            // Usage may grow before the write. It falls to zero if the process exits.
             let in_use = read(&self.memory.join("memory.usage_in_bytes"))?;
             match fs::write(at, in_use.trim()) {
                 Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => {}
                 written => return written.with_context(|| format!("writing to {}", at.display())),
             }
         }
-        bail!("the kernel gives {} no limit: it is busy", at.display())
+        bail!("cannot set the limit in {}: the kernel keeps returning EBUSY", at.display())
     }
 
-    /// How often it has met its limit of memory, and had to give some back or to die.
+    /// Returns how often the group hit its memory limit, causing reclaim or an OOM kill.
     ///
     /// # Errors
-    /// The system does not tell.
+    /// The counter cannot be read.
     pub fn times_short_of_memory(&self) -> anyhow::Result<u64> {
         match self.version {
             Version::One => {
@@ -143,16 +146,16 @@ impl Group {
         }
     }
 
-    /// Processes that the kernel killed for it.
+    /// Returns the number of OOM kills in the group.
     ///
     /// # Errors
-    /// The system does not tell.
+    /// The counter cannot be read.
     pub fn killed_for_memory(&self) -> anyhow::Result<u64> {
         let file = if self.version == Version::One { "memory.oom_control" } else { "memory.events" };
         count(&self.memory.join(file), "oom_kill")
     }
 
-    /// Everything that it could be short of is there again.
+    /// Removes the CPU and memory limits that faults have set.
     ///
     /// # Errors
     /// The system refuses.
@@ -161,10 +164,10 @@ impl Group {
         self.limit_memory(None)
     }
 
-    /// Its processes must be gone.
+    /// Removes the group.
     ///
     /// # Errors
-    /// They are not.
+    /// A process is still in it.
     pub fn release(&self) -> anyhow::Result<()> {
         for at in self.directories() {
             remove(at)?;
@@ -186,14 +189,14 @@ fn read(at: &Path) -> anyhow::Result<String> {
     fs::read_to_string(at).with_context(|| format!("reading {}", at.display()))
 }
 
-/// Of a file with a name and a number on each line.
+/// Reads a counter from a file with one name and number per line.
 fn count(at: &Path, name: &str) -> anyhow::Result<u64> {
     let text = read(at)?;
     let number = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok());
-    number.with_context(|| format!("{} says nothing of {name}", at.display()))
+    number.with_context(|| format!("{} has no {name} counter", at.display()))
 }
 
-/// Whether it was there.
+/// Removes a group. Returns whether it existed.
 fn remove(at: &Path) -> anyhow::Result<bool> {
     match fs::remove_dir(at) {
         Ok(()) => Ok(true),
@@ -202,34 +205,34 @@ fn remove(at: &Path) -> anyhow::Result<bool> {
     }
 }
 
-/// Of the run in `folder`, and empty: whether it was there.
+/// Removes an empty group of the run in `folder`. Returns whether it existed.
 ///
 /// # Errors
-/// It is not of that run, or somebody is in it.
+/// The group does not belong to that run, or a process is still in it.
 pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
     let name = at.file_name().unwrap_or_default().as_encoded_bytes();
     let is_ours = name.starts_with(prefix(folder).as_bytes()) && cgroup::is_in_a_tree(at)?;
-    ensure!(is_ours, "it is not of {}", folder.display());
+    ensure!(is_ours, "it does not belong to {}", folder.display());
     remove(at)
 }
 
-/// What is left of the run in `folder`.
+/// Returns the remaining groups of the run in `folder`.
 ///
 /// # Errors
-/// The machine does not tell.
+/// The mount table cannot be read.
 pub fn groups_of(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
     cgroup::groups_named(&prefix(folder))
 }
 
-/// The process is in one of the run in `folder`.
+/// Returns whether the process is in a group of the run in `folder`.
 #[must_use]
 pub fn is_in_a_group_of(folder: &Path, pid: u32) -> bool {
-    // Of a process that ended it cannot be read.
+    // The file is unreadable once the process has exited.
     let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
     names_a_group(&groups, &prefix(folder))
 }
 
-/// `/proc/PID/cgroup` (cgroups(7)): in the last of three fields of each line, the group's path.
+/// Parses `/proc/PID/cgroup` (cgroups(7)), where the third field of each line is a group's path.
 fn names_a_group(groups: &str, prefix: &str) -> bool {
     let path = |line: &str| line.splitn(3, ':').nth(2).unwrap_or_default().to_owned();
     groups.lines().any(|line| path(line).split('/').any(|name| name.starts_with(prefix)))
@@ -243,7 +246,7 @@ fn prefix(folder: &Path) -> String {
 mod tests {
     use super::*;
 
-    /// As the files of a group look, where there is no kernel behind them.
+    /// A group backed by ordinary files instead of the kernel.
     fn group(version: Version, files: &[(&str, &str)]) -> (tempfile::TempDir, Group) {
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in files {
@@ -255,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn in_version_2_limits_are_a_quota_with_its_period_and_a_most() {
+    fn version_2_writes_cpu_max_and_memory_max() {
         let events = "low 0\nhigh 0\nmax 17\noom 3\noom_kill 2\noom_group_kill 0\n";
         let (folder, group) = group(Version::Two, &[("memory.events", events), ("cpu.stat", "usage_usec 5\nnr_throttled 4\n")]);
         let said = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
@@ -271,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_never_have_a_whole_core_has_its_own_share_back_after_a_limit() {
+    fn lifting_restores_permanent_cpu_share() {
         let (folder, mut group) = group(Version::Two, &[]);
         group.cpu_share = Some(Share::from_percent(20));
         group.limit_cpu(Some(Share::from_percent(10))).unwrap();
@@ -280,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn in_version_1_limits_are_a_quota_and_bytes() {
+    fn version_1_writes_quota_and_byte_limit() {
         let control = "oom_kill_disable 0\nunder_oom 0\noom_kill 2\n";
         let (folder, group) = group(Version::One, &[("memory.failcnt", "17\n"), ("memory.oom_control", control)]);
         let said = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
@@ -295,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_is_of_the_run_whose_group_it_is_in_and_of_no_other() {
+    fn process_belongs_only_to_the_run_of_its_group() {
         let groups = |group: &str| format!("4:memory:/jobs/{group}\n1:cpu:/\n0::/\n");
         assert!(names_a_group(&groups("drill-0123456789-2"), "drill-0123456789-"));
         assert!(names_a_group("0::/user.slice/drill-0123456789-2/below\n", "drill-0123456789-"));
@@ -304,14 +307,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_group_of_the_run_is_left_alone() {
+    fn groups_of_others_are_not_removed() {
         let folder = tempfile::tempdir().unwrap();
         let other = folder.path().join("other");
         fs::create_dir(&other).unwrap();
         let named_alike = folder.path().join(format!("{}-1", name_of(folder.path())));
         fs::create_dir(&named_alike).unwrap();
         for at in [&other, &named_alike] {
-            assert!(remove_of(folder.path(), at).unwrap_err().to_string().contains("it is not of"), "{}", at.display());
+            assert!(
+                remove_of(folder.path(), at).unwrap_err().to_string().contains("it does not belong to"),
+                "{}",
+                at.display()
+            );
             assert!(at.is_dir());
         }
     }

@@ -1,4 +1,5 @@
-//! Whether limits work on this machine: found by giving one to a process and waiting until it is felt.
+//! Capability probes for resource limits: each limits a process and waits for the limit to take
+//! effect.
 
 use std::io::{Read, Write};
 use std::path::Path;
@@ -15,49 +16,50 @@ use crate::host::undo::{Identity, Journal, Undo};
 use crate::limits;
 use crate::scenario::Share;
 
-/// Between two looks whether a limit is felt.
+/// Interval between checks of whether a limit has taken effect.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
-/// It never rests.
+/// A busy loop.
 const BUSY: &str = "while :; do :; done";
-/// It wants four times [`MEMORY_BYTES`], on one line.
+/// Buffers one line of four times [`MEMORY_BYTES`].
 const GREEDY: &str = "head -c 67108864 /dev/zero | tail -n 1 > /dev/null";
 const MEMORY_BYTES: u64 = 16 << 20;
-/// It opens a file more, and would then go on.
+/// Opens one more file, and waits if that succeeds.
 const CURIOUS: &str = "exec 3</dev/null; read gone";
 
-/// Of processor and memory. In a folder below `runs` that is like a run's and goes with it. `tool`: this program, for the watchdog.
+/// Probes the CPU and memory limits in a temporary run folder below `runs`. `tool` is this program,
+/// for the watchdog.
 ///
 /// # Errors
-/// A limit cannot be set, or is not felt; or something was left behind.
+/// A limit cannot be set or has no effect, or the probe left something behind.
 pub fn groups(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     probe::within(runs, tool, |folder, journal, _| {
-        let group = Group::make(folder, 1, None, journal.clone()).context("making a control group")?;
+        let group = Group::make(folder, 1, None, journal.clone()).context("creating a control group")?;
         let mut busy = Gated::start(BUSY, folder, journal)?;
         group.take_in(busy.pid())?;
-        group.limit_cpu(Some(Share::from_percent(10))).context("limiting a processor")?;
+        group.limit_cpu(Some(Share::from_percent(10))).context("limiting the CPU")?;
         busy.go()?;
-        felt("a process is let at a processor as often as it wants", || Ok(group.times_throttled()? > 0))?;
+        felt("a process that exceeded its CPU limit was not throttled", || Ok(group.times_throttled()? > 0))?;
         drop(busy);
         group.lift()?;
         let mut greedy = Gated::start(GREEDY, folder, journal)?;
         group.take_in(greedy.pid())?;
         group.limit_memory(Some(MEMORY_BYTES)).context("limiting memory")?;
         greedy.go()?;
-        felt("a process that takes more memory than it may is not killed", || Ok(group.killed_for_memory()? > 0))
+        felt("a process that exceeded its memory limit was not killed", || Ok(group.killed_for_memory()? > 0))
     })
 }
 
-/// Of descriptors.
+/// Probes the file descriptor limit.
 ///
 /// # Errors
-/// A limit cannot be set, or is not felt; or something was left behind.
+/// The limit cannot be set or has no effect, or the probe left something behind.
 pub fn descriptors(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     probe::within(runs, tool, |folder, journal, _| {
         let mut curious = Gated::start(CURIOUS, folder, journal)?;
         leave(curious.pid(), 0)?;
         curious.go()?;
-        // A shell ends when it cannot open what it is told to.
-        felt("a process opens more than it may", || Ok(curious.0.try_wait()?.is_some()))
+        // The shell exits when a redirection fails.
+        felt("a process opened more descriptors than its limit allows", || Ok(curious.0.try_wait()?.is_some()))
     })
 }
 
@@ -74,7 +76,7 @@ fn felt_within(timeout: Duration, else_why: &str, mut is_felt: impl FnMut() -> a
     Ok(())
 }
 
-/// A process that waits until it may begin, and does not outlive this.
+/// A process that waits for a signal to begin, and is killed on drop.
 struct Gated(Child);
 
 impl Gated {
@@ -84,8 +86,9 @@ impl Gated {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut gated = Self(command.spawn().context("starting sh")?);
         journal.will(&Undo::Kill(Identity::of(gated.pid())?)).context("writing the undo journal")?;
-        // Until it speaks, its loader opens and closes files: a limit that counted those would leave it room.
-        gated.0.stdout.as_mut().expect("asked for above").read_exact(&mut [0]).context("sh has ended")?;
+        // Wait for its first output. Until then its loader opens and closes files, and a limit that
+        // counted those would leave it spare descriptors.
+        gated.0.stdout.as_mut().expect("stdout is piped").read_exact(&mut [0]).context("sh has exited")?;
         Ok(gated)
     }
 
@@ -94,8 +97,8 @@ impl Gated {
     }
 
     fn go(&mut self) -> anyhow::Result<()> {
-        let gate = self.0.stdin.as_mut().expect("asked for above");
-        gate.write_all(b"go\n").context("sh has ended")
+        let gate = self.0.stdin.as_mut().expect("stdin is piped");
+        gate.write_all(b"go\n").context("sh has exited")
     }
 }
 
@@ -112,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_that_is_not_felt_is_told() {
+    fn ineffective_limit_is_reported() {
         let looks = std::cell::Cell::new(0);
         let nth = |nth: u32| {
             looks.set(looks.get() + 1);
@@ -120,7 +123,7 @@ mod tests {
         };
         assert!(felt("never", || nth(3)).is_ok());
         let error =
-            felt_within(Duration::ZERO, "a process is let at a processor as often as it wants", || Ok(false)).unwrap_err();
-        assert!(error.to_string().contains("as often as it wants"), "{error}");
+            felt_within(Duration::ZERO, "a process that exceeded its CPU limit was not throttled", || Ok(false)).unwrap_err();
+        assert!(error.to_string().contains("was not throttled"), "{error}");
     }
 }

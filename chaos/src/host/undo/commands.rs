@@ -1,8 +1,9 @@
-//! Commands that take back what a command did to a node that the tool did not start.
+//! Undo commands for faults on external nodes, which the tool did not start.
 //!
-//! The journal says which, and nobody runs one because a journal says so: it is a file that may have come with a stranger's run,
-//! and whoever heals may be root. It is run if the very same command line is made by a cluster file that the caller himself named:
-//! the tool and its watchdog name the run's, and `heal` the one of `--cluster`.
+//! The journal names the commands, but that alone never authorises one: the journal may come from
+//! another person's run, and `heal` may run as root. A command runs only if a cluster file named by
+//! the caller produces exactly the same command line. The tool and its watchdog use the run's
+//! cluster file, and `heal` uses the one given with `--cluster`.
 
 use std::collections::BTreeSet;
 use std::os::unix::process::CommandExt;
@@ -16,27 +17,27 @@ use serde::{Deserialize, Serialize};
 use super::Undo;
 use crate::limits;
 
-/// Between two looks whether it has ended.
+/// Interval between checks of whether the command has exited.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub struct Recall {
-    /// For people: the pause of node 2.
+    /// Description for messages, such as "the pause of node 2".
     pub what: String,
     pub command: Vec<String>,
 }
 
-/// Command lines that whoever heals has named.
+/// Command lines that the caller of `heal` has authorised through a cluster file.
 #[derive(Debug, Clone, Default)]
 pub struct Confirmed(BTreeSet<Vec<String>>);
 
 impl Confirmed {
-    /// Why it must not be taken back by who named these; `None` if it may.
+    /// Returns why `undo` is not authorised, or `None` if it is.
     pub(super) fn why_not(&self, undo: &Undo) -> Option<String> {
         let Undo::Recall(Recall { what, command }) = undo else { return None };
-        let told = command.join(" ");
+        let line = command.join(" ");
         (!self.0.contains(command)).then(|| {
-            format!("{what}: `{told}` is run only if `heal --cluster FILE` names the cluster file that it is from, unchanged")
+            format!("{what}: `{line}` is run only if `heal --cluster FILE` names the unchanged cluster file that it came from")
         })
     }
 }
@@ -51,22 +52,22 @@ impl Recall {
     /// # Errors
     /// It fails.
     pub(super) fn carry_out(&self) -> anyhow::Result<()> {
-        let told = self.command.join(" ");
-        let [program, arguments @ ..] = &self.command[..] else { bail!("an empty command") };
+        let line = self.command.join(" ");
+        let [program, arguments @ ..] = &self.command[..] else { bail!("the command is empty") };
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
-        let mut child = command.spawn().with_context(|| format!("starting the command `{told}`"))?;
+        let mut child = command.spawn().with_context(|| format!("starting the command `{line}`"))?;
         let end = Instant::now() + limits::COMMAND_DEADLINE;
         loop {
             if let Some(status) = child.try_wait()? {
-                ensure!(status.success(), "the command `{told}` ended with {status}");
+                ensure!(status.success(), "the command `{line}` failed with {status}");
                 return Ok(());
             }
             if Instant::now() >= end {
                 // It may have ended in this moment.
                 let _ended = child.kill();
                 child.wait()?;
-                bail!("the command `{told}` did not end within {} s", limits::COMMAND_DEADLINE.as_secs());
+                bail!("the command `{line}` did not finish within {} s", limits::COMMAND_DEADLINE.as_secs());
             }
             sleep(LOOK_PAUSE);
         }
@@ -79,7 +80,7 @@ mod tests {
     use crate::host::undo::{Journal, heal};
 
     #[test]
-    fn a_command_of_a_journal_is_run_once_and_only_if_the_caller_named_it_too() {
+    fn journal_command_runs_once_and_only_if_confirmed() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         let journal = Journal::create(root).unwrap();

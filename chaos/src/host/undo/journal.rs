@@ -18,19 +18,19 @@ const FILE: &str = "undo.jsonl";
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Line {
-    /// First: the tool that this run is of.
+    /// First line: the tool process that owns the run.
     Tool(Identity),
     Will(Undo),
     Done(Undo),
 }
 
-/// Cheap to clone; every clone is the same file.
+/// Handle to the journal. Clones are cheap and write to the same file.
 #[derive(Clone)]
 pub struct Journal(Arc<Mutex<Written>>);
 
 struct Written {
     file: File,
-    /// Bytes of the lines that are on disk as a whole.
+    /// Length of the complete lines on disk, in bytes.
     whole: u64,
 }
 
@@ -44,23 +44,23 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Before it is done. On disk when it returns.
+    /// Durably records how to undo a change. Call it before making the change.
     ///
     /// # Errors
-    /// It is not on disk: then it must not be done.
+    /// The record is not durable, so the change must not be made.
     pub fn will(&self, undo: &Undo) -> io::Result<()> {
         self.write(&Line::Will(undo.clone()))
     }
 
-    /// After it was taken back.
+    /// Records that a change has been undone.
     ///
     /// # Errors
-    /// It could not be written: it would be taken back once more, which does nothing.
+    /// The record cannot be written. The change may then be undone again, which is harmless.
     pub fn done(&self, undo: &Undo) -> io::Result<()> {
         self.write(&Line::Done(undo.clone()))
     }
 
-    /// One that is there: what follows goes behind its last whole line.
+    /// Opens an existing journal for appending after its last complete line.
     fn open(folder: &Path) -> io::Result<Self> {
         let path = folder.join(FILE);
         let whole = whole(&std::fs::read(&path)?).len() as u64;
@@ -73,7 +73,8 @@ impl Journal {
         text.push('\n');
         let mut guard = self.0.lock();
         let Written { file, whole } = &mut *guard;
-        // Half a line that could not be finished (a full disk) would spoil this one.
+        // Remove any partial line left by a failed write (a full disk), which would corrupt this
+        // one.
         file.set_len(*whole)?;
         file.write_all(text.as_bytes())?;
         file.sync_data()?;
@@ -82,11 +83,11 @@ impl Journal {
     }
 }
 
-/// What a journal has; empty without one.
+/// The contents of a journal; empty if there is none.
 #[derive(Default)]
 struct Lines {
     read: Vec<Line>,
-    /// What no line of a journal looks like. It takes nothing from the others.
+    /// Lines that cannot be parsed. They do not affect the others.
     unreadable: Vec<String>,
 }
 
@@ -109,23 +110,23 @@ fn lines(folder: &Path) -> anyhow::Result<Lines> {
     Ok(lines)
 }
 
-/// What the tool had not finished to write it had not begun to do.
+/// Drops a trailing partial line: the tool had not started the change that it describes.
 fn whole(bytes: &[u8]) -> &[u8] {
     bytes.iter().rposition(|byte| *byte == b'\n').map_or(&[], |end| &bytes[..=end])
 }
 
-/// By another than the tool, which is gone.
+/// Records a completed undo on behalf of a tool process that has exited.
 pub(super) fn note_done(folder: &Path, undo: &Undo) -> anyhow::Result<()> {
     Journal::open(folder).and_then(|journal| journal.done(undo)).context("writing the undo journal")
 }
 
-/// The folder is of a run that began to do something to the machine.
+/// Returns whether the folder belongs to a run that has started to change the machine.
 #[must_use]
 pub fn has_journal(folder: &Path) -> bool {
     folder.join(FILE).is_file()
 }
 
-/// What is to be taken back, in the order in which it must be. Empty without a journal.
+/// Returns the pending undo steps in the order in which they must run. Empty without a journal.
 ///
 /// # Errors
 /// The journal cannot be read.
@@ -141,7 +142,7 @@ pub fn left(folder: &Path) -> anyhow::Result<BTreeSet<Undo>> {
     Ok(left)
 }
 
-/// Lines that say nothing any more: what they had said to take back, nobody knows.
+/// Returns the corrupt lines. The undo steps that they described are unknown.
 ///
 /// # Errors
 /// The journal cannot be read.
@@ -149,15 +150,15 @@ pub fn unreadable(folder: &Path) -> anyhow::Result<Vec<String>> {
     Ok(lines(folder)?.unreadable)
 }
 
-/// The tool of this run still works on it.
+/// Returns whether the tool process that owns this run is still running.
 ///
 /// # Errors
-/// The journal cannot be read, or what of it can be does not say whose it is.
+/// The journal cannot be read, or its readable lines do not name the owner.
 pub fn is_at_work(folder: &Path) -> anyhow::Result<bool> {
     let lines = lines(folder)?;
     let mut tools = lines.read.iter().filter_map(|line| if let Line::Tool(tool) = line { Some(tool) } else { None }).peekable();
     if tools.peek().is_none() && !lines.unreadable.is_empty() {
-        bail!("whose run it is cannot be read: {}", lines.unreadable.join("; "));
+        bail!("cannot determine which process owns the run: {}", lines.unreadable.join("; "));
     }
     Ok(tools.any(works))
 }
@@ -167,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_was_not_finished_is_not_there() {
+    fn partial_line_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let undo = Undo::Unmount { at: "/mnt/one".into() };
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_line_is_told_and_takes_nothing_from_the_others() {
+    fn corrupt_line_is_reported_and_others_are_kept() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let undo = |at: &str| Undo::Unmount { at: at.into() };
@@ -193,12 +194,12 @@ mod tests {
         assert_eq!(unreadable(folder.path()).unwrap().len(), 1);
         assert!(is_at_work(folder.path()).unwrap());
         std::fs::write(&path, format!("damaged\n{more}\n")).unwrap();
-        assert!(is_at_work(folder.path()).is_err(), "nobody knows whose it is");
+        assert!(is_at_work(folder.path()).is_err(), "the owner is unknown");
     }
 
     /// Half a line, as a full disk leaves it.
     #[test]
-    fn what_a_failed_write_left_does_not_spoil_the_next_line() {
+    fn failed_write_does_not_corrupt_next_line() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         File::options().append(true).open(folder.path().join(FILE)).unwrap().write_all(b"{\"will\":{\"thaw\":").unwrap();
@@ -209,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_without_a_journal_has_nothing_to_take_back() {
+    fn folder_without_journal_has_nothing_to_undo() {
         let folder = tempfile::tempdir().unwrap();
         assert!(left(folder.path()).unwrap().is_empty() && !is_at_work(folder.path()).unwrap());
     }

@@ -1,7 +1,9 @@
-//! What a run did to the machine and has not taken back yet: written down, and synced, before it is done.
+//! Undo of the changes that a run makes to the machine. Each change is recorded in a journal, and
+//! synced, before it is made.
 //!
-//! The run takes it back itself. When the tool dies, its watchdog does, and when both die, `stampede-chaos heal`: each reads the same
-//! journal. [`scan`] asks the machine instead, so that what nobody wrote down is seen as well.
+//! A run normally undoes its own changes. If the tool dies, its watchdog does so, and if both die,
+//! `stampede-chaos heal` does. All three read the same journal. [`scan`] inspects the machine
+//! instead, so it also finds changes that were never recorded.
 
 mod commands;
 mod journal;
@@ -29,12 +31,16 @@ pub(crate) use scan::mount_table;
 pub use scan::{is_mounted, scan};
 pub(crate) use wiped_disk::empty;
 
-/// Between two tries.
+/// Interval between attempts.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
-/// In the order in which it must be done: who writes to a frozen file system cannot be killed, nor is a directory empty in which
-/// somebody writes; a file system in use cannot be unmounted, a network namespace goes with the last who is in it, and a control group
-/// is removed when nobody is.
+/// One undo step. The variants are in execution order, because:
+///
+/// - a process that writes to a frozen file system cannot be killed;
+/// - a directory cannot be emptied while a process writes to it;
+/// - a file system in use cannot be unmounted;
+/// - a network namespace disappears only with its last process;
+/// - a control group can be removed only when it is empty.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Undo {
@@ -42,31 +48,33 @@ pub enum Undo {
         at: PathBuf,
     },
     Kill(Identity),
-    /// What is left of a disk that was lost. Nobody can give it back: what is half gone goes whole.
+    /// Removes the remains of a wiped disk. A wipe cannot be reverted, so an interrupted one is
+    /// completed.
     Discard {
         at: PathBuf,
     },
     Unmount {
         at: PathBuf,
     },
-    /// With this interface.
+    /// Waits until the namespaces that have this interface are empty.
     Namespaces {
         link: String,
     },
-    /// Of processors and memory.
+    /// Removes a control group.
     Group {
         at: PathBuf,
     },
-    /// By a command, of nodes that the tool did not start.
+    /// Runs an undo command for an external node.
     Recall(Recall),
 }
 
 impl Undo {
-    /// Whether there was anything to take back. What is not of the run in `folder` is left alone: a journal is a file, and whoever
-    /// heals may be root. (A command must have been [`Confirmed`] before.)
+    /// Executes the step, and returns whether there was anything to undo. It touches only what
+    /// belongs to the run in `folder`, because the journal is untrusted and `heal` may run as root.
+    /// A command must already be [`Confirmed`].
     ///
     /// # Errors
-    /// It is still there.
+    /// The change is still in place.
     pub(crate) fn carry_out(&self, folder: &Path) -> anyhow::Result<bool> {
         match self {
             Self::Kill(process) => process::kill(process, folder, limits::KILL_DEADLINE),
@@ -79,7 +87,8 @@ impl Undo {
             Self::Group { at } => resources::remove_of(folder, at),
             Self::Recall(recall) => {
                 recall.carry_out()?;
-                // Unlike the others it is not seen whether it still must be done: once is enough.
+                // Unlike the other steps, a command cannot tell whether it is still needed, so
+                // record it to run it only once.
                 journal::note_done(folder, self)?;
                 Ok(true)
             }
@@ -92,7 +101,7 @@ impl std::fmt::Display for Undo {
         match self {
             Self::Thaw { at } => write!(f, "the frozen file system {}", at.display()),
             Self::Kill(process) => write!(f, "process {}", process.pid),
-            Self::Discard { at } => write!(f, "the rest of a lost disk, {}", at.display()),
+            Self::Discard { at } => write!(f, "the remains of a lost disk, {}", at.display()),
             Self::Unmount { at } => write!(f, "the mount {}", at.display()),
             Self::Namespaces { link } => write!(f, "the network namespaces with {link}"),
             Self::Group { at } => write!(f, "the control group {}", at.display()),
@@ -101,39 +110,40 @@ impl std::fmt::Display for Undo {
     }
 }
 
-/// What is made on the machine for a run is called so, if it has no path in the run's folder: of fifteen characters, as the kernel allows
-/// for an interface.
+/// Returns the name for a run's resources that have no path in its folder. It has 15 characters,
+/// the kernel's limit for an interface name.
 #[must_use]
 pub fn name_of(run: &Path) -> String {
     let digest = blake3::hash(run.as_os_str().as_encoded_bytes()).to_hex();
     format!("drill-{}", &digest[..9])
 }
 
-/// What was found to be taken back, and what of it is left.
+/// The result of a heal: the changes that were undone, and those that remain.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Healed {
     pub undone: Vec<String>,
     pub left: Vec<String>,
 }
 
-/// Takes back what the run in `folder` did not. Twice is as good as once.
+/// Undoes the remaining changes of the run in `folder`. It is idempotent.
 ///
-/// What is in use for a moment is tried again. Of commands, those are run that are `confirmed`. `quiet`: for so long nothing may show itself any more, if the tool was killed in the
-/// middle of it; [`limits::ORPHANS_SHOWN`], unless the tool itself asks.
+/// Busy resources are retried, and only `confirmed` commands are run. If the tool was killed
+/// mid-run, the heal finishes only after nothing new has appeared for `quiet`. Pass
+/// [`limits::ORPHANS_SHOWN`], unless the tool itself is the caller.
 ///
 /// # Errors
-/// The journal is there and cannot be read, or the machine does not tell what is left.
+/// The journal exists but cannot be read, or the machine cannot be scanned.
 pub fn heal(folder: &Path, quiet: Duration, confirmed: &Confirmed) -> anyhow::Result<Healed> {
     let folder = match folder.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Healed::default()),
         found => found?,
     };
-    // A run that took back all that it did leaves no process that could still do anything.
+    // A run that undid all its changes has no process left that could make new ones.
     let before = left(&folder)?;
     let quiet = if before.is_empty() { Duration::ZERO } else { quiet };
     let has_recalls = before.iter().any(|undo| matches!(undo, Undo::Recall(_)));
     if has_recalls {
-        // A command that outlived its tool has ended by then, or what takes it back could come before it.
+        // Let a command that outlived the tool finish, or its undo command could run before it.
         sleep(quiet);
     }
     let pause = if has_recalls { limits::RECALL_PAUSE } else { LOOK_PAUSE };
@@ -157,9 +167,9 @@ pub fn heal(folder: &Path, quiet: Duration, confirmed: &Confirmed) -> anyhow::Re
 fn heal_once(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Healed> {
     let mut healed = Healed::default();
     let mut undos = left(folder)?;
-    // The tool was killed before it could write them down.
+    // Include processes that the tool was killed too early to record.
     undos.extend(scan::processes_of(folder)?.into_iter().filter_map(|pid| Identity::of(pid).ok()).map(Undo::Kill));
-    // Those that are not confirmed are told at the end.
+    // Unconfirmed commands are reported at the end.
     for undo in undos.into_iter().filter(|undo| confirmed.why_not(undo).is_none()) {
         match undo.carry_out(folder) {
             Ok(true) => healed.undone.push(undo.to_string()),
@@ -184,13 +194,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_for_a_run_has_a_name_of_its_own_that_is_short_enough_for_an_interface() {
+    fn run_name_is_unique_and_fits_an_interface_name() {
         let (one, other) = (name_of(Path::new("/runs/one")), name_of(Path::new("/runs/other")));
         assert!(one != other && one.len() <= 15 && other.len() <= 15, "{one} {other}");
     }
 
     #[test]
-    fn what_was_begun_and_not_taken_back_is_healed_and_nothing_else() {
+    fn heal_undoes_only_pending_steps() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let sleep = || sleep_in(folder.path());
@@ -203,13 +213,13 @@ mod tests {
         let healed = heal(folder.path(), Duration::ZERO, &Confirmed::default()).unwrap();
         assert!(!reaper.join().unwrap().success());
         assert_eq!((healed.undone.len(), healed.left.len()), (1, 0), "{healed:?}");
-        assert!(not_ours.try_wait().unwrap().is_none(), "it was taken back before");
+        assert!(not_ours.try_wait().unwrap().is_none(), "it was already undone");
         not_ours.kill().unwrap();
         not_ours.wait().unwrap();
     }
 
     #[test]
-    fn a_process_that_took_the_number_of_another_is_left_alone() {
+    fn process_with_reused_pid_is_not_killed() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let mut other = sleep_in(folder.path());
@@ -222,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_of_the_run_is_left_alone_whatever_its_journal_says() {
+    fn journal_cannot_affect_resources_outside_the_run() {
         if !cfg!(target_os = "linux") {
             return;
         }
@@ -231,7 +241,7 @@ mod tests {
         let (mut in_folder, mut other) = (sleep_in(&root), sleep_in(elsewhere.path()));
         let soon = Duration::from_millis(50);
         let error = process::kill(&Identity::of(other.id()).unwrap(), &root, soon).unwrap_err();
-        assert!(error.to_string().contains("is not of the run"), "{error}");
+        assert!(error.to_string().contains("does not appear to belong to the run"), "{error}");
         let unsure = Identity { started: None, ..Identity::of(in_folder.id()).unwrap() };
         assert!(process::kill(&unsure, &root, soon).is_ok_and(|was_there| !was_there), "another may have its number by now");
         for undo in [Undo::Thaw { at: "/proc".into() }, Undo::Unmount { at: "/proc".into() }] {
@@ -247,7 +257,7 @@ mod tests {
 
     /// The tool was killed while it started them.
     #[test]
-    fn a_node_a_mount_and_an_operators_command_that_nobody_wrote_down_are_ended() {
+    fn heal_kills_unrecorded_node_mount_and_member_command() {
         if !cfg!(target_os = "linux") {
             return;
         }
@@ -276,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thaw_comes_before_a_kill_and_a_kill_before_what_a_process_keeps() {
+    fn steps_sort_in_execution_order() {
         let at = PathBuf::from("/run");
         let kill = Undo::Kill(Identity { pid: 7, started: None });
         let (unmount, namespaces) = (Undo::Unmount { at: at.clone() }, Undo::Namespaces { link: "drill".into() });

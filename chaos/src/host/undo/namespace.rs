@@ -1,4 +1,5 @@
-//! Who is in a network namespace of a run. It has no name, and goes by itself with the last who is in it.
+//! Search for processes in the network namespaces of a run. Each namespace is unnamed and
+//! disappears with its last process.
 
 use std::fs;
 use std::io;
@@ -9,28 +10,30 @@ use anyhow::bail;
 
 use super::scan::pids;
 
-/// Between two looks whether all have left.
+/// Interval between checks of whether the namespaces are empty.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
 /// Processes that see the interface `link`.
 ///
 /// # Errors
-/// The machine does not tell.
+/// `/proc` cannot be read.
 pub(super) fn within(link: &str) -> io::Result<Vec<u32>> {
     Ok(pids()?.filter(|pid| sees(*pid, link)).collect())
 }
 
 /// The process sees the interface `link`.
 pub(super) fn sees(pid: u32, link: &str) -> bool {
-    // proc_pid_net(5): a line for each interface, which begins with its name. (Of a process that ended it cannot be read.)
+    // proc_pid_net(5): each interface has a line that starts with its name. The file is unreadable
+    // once the process has exited.
     let is_link = |line: &str| line.trim_start().strip_prefix(link).is_some_and(|rest| rest.starts_with(':'));
     fs::read_to_string(format!("/proc/{pid}/net/dev")).is_ok_and(|table| table.lines().any(is_link))
 }
 
-/// Those that were to be killed are; one that was just started, and that nobody wrote down, stops by itself.
+/// Waits until no process is in the namespaces. Recorded processes are already killed, and a
+/// process that started too late to be recorded exits by itself.
 ///
 /// # Errors
-/// Somebody is still in it.
+/// A process is still in one after `deadline`.
 pub(super) fn wait_empty(link: &str, deadline: Duration) -> anyhow::Result<()> {
     let end = Instant::now() + deadline;
     loop {
@@ -39,7 +42,7 @@ pub(super) fn wait_empty(link: &str, deadline: Duration) -> anyhow::Result<()> {
             return Ok(());
         }
         if Instant::now() >= end {
-            bail!("processes are in them: {within:?}");
+            bail!("processes are still in them: {within:?}");
         }
         sleep(LOOK_PAUSE);
     }
@@ -50,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_sees_the_interfaces_of_its_own_namespace_by_their_whole_names() {
+    fn interface_is_matched_by_its_full_name() {
         let me = std::process::id();
         assert_eq!(within("lo").unwrap().contains(&me), cfg!(target_os = "linux"));
         assert!(!within("l").unwrap().contains(&me));

@@ -1,4 +1,5 @@
-//! Which process it was, so that another that was given its number later is left alone.
+//! Process identity (pid and start time), so that a later process with the same pid is never
+//! killed.
 
 use std::io;
 use std::path::Path;
@@ -14,13 +15,14 @@ use serde::{Deserialize, Serialize};
 use super::scan;
 use crate::limits;
 
-/// Between two looks whether it is gone.
+/// Interval between checks of whether the process has exited.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub struct Identity {
     pub pid: u32,
-    /// Ticks from the boot of the machine to its start (proc(5), field 22 of `stat`); `None` where the system does not tell.
+    /// Start time in ticks since boot (proc(5), field 22 of `stat`); `None` if the system does not
+    /// report it.
     pub started: Option<u64>,
 }
 
@@ -42,34 +44,34 @@ fn started(pid: u32) -> io::Result<Option<u64>> {
     Ok(behind_name.split_whitespace().nth(19).and_then(|ticks| ticks.parse().ok()))
 }
 
-/// It is still there, and the same.
+/// Returns whether the same process still exists.
 #[must_use]
 pub fn lives(process: &Identity) -> bool {
     match started(process.pid) {
         Ok(None) => pid_of(process).is_ok_and(|pid| signal(pid, None) != Err(Errno::ESRCH)),
         Ok(now) => now == process.started,
-        // What cannot be asked about is not taken for gone. (A process that ends in this moment is ESRCH.)
+        // A process that cannot be inspected is assumed to exist. One that is exiting gives ESRCH.
         Err(error) => error.kind() != io::ErrorKind::NotFound && error.raw_os_error() != Some(Errno::ESRCH as i32),
     }
 }
 
-/// It lives and has not ended: whoever started it may never ask how it did.
+/// Returns whether the process exists and is not a zombie, since its parent may never reap it.
 pub(super) fn is_at_work(process: &Identity) -> bool {
     lives(process) && !has_ended(process.pid)
 }
 
 fn pid_of(process: &Identity) -> anyhow::Result<Pid> {
-    Ok(Pid::from_raw(i32::try_from(process.pid).context("a process id beyond 31 bits")?))
+    Ok(Pid::from_raw(i32::try_from(process.pid).context("the process id exceeds 31 bits")?))
 }
 
-/// What the system shows of a process that is at work.
+/// Classification of a running process.
 #[derive(Debug, PartialEq, Eq)]
 enum Shown {
-    /// It is of the run.
+    /// It belongs to the run.
     Ours,
-    /// It has given its memory back, and all by which it could be known: it has been killed, or ends by itself.
+    /// It is exiting, and has released its memory and everything that could identify it.
     Ending,
-    /// It may be another's.
+    /// It may belong to something else.
     Strange,
 }
 
@@ -85,32 +87,34 @@ impl Shown {
     }
 }
 
-/// SIGKILL to a process of the run in `folder`, and waits until it is gone: whether it was there.
+/// Sends SIGKILL to a process of the run in `folder` and waits for it to exit. Returns whether it
+/// was running.
 ///
 /// # Errors
-/// It outlives it by `deadline`, or may be another's: then it is left alone.
+/// The process is still running after `deadline`, or may not belong to the run and was therefore
+/// not killed.
 pub(super) fn kill(process: &Identity, folder: &Path, deadline: Duration) -> anyhow::Result<bool> {
     let begun = Instant::now();
     let mut was_there = false;
     while is_at_work(process) {
         was_there = true;
-        let (why, patience) = match Shown::of(process, folder) {
+        let (why, timeout) = match Shown::of(process, folder) {
             Shown::Ours => {
                 // It may have ended in this moment.
                 let _gone = signal(pid_of(process)?, Signal::SIGKILL);
-                ("it outlives SIGKILL", deadline)
+                ("it is still running after SIGKILL", deadline)
             }
-            Shown::Ending => ("it is ending, and does not end", limits::ENDING_DEADLINE),
-            Shown::Strange => ("it is not of the run, as far as the system tells", deadline),
+            Shown::Ending => ("it is stuck while exiting", limits::ENDING_DEADLINE),
+            Shown::Strange => ("it does not appear to belong to the run", deadline),
         };
-        ensure!(begun.elapsed() < patience, why);
+        ensure!(begun.elapsed() < timeout, why);
         sleep(LOOK_PAUSE);
     }
     Ok(was_there)
 }
 
-/// It is a zombie: whoever started it has not asked how it ended. With its last thread: until then its files are open, and the file
-/// system that they are on is in use.
+/// Returns whether the process is a zombie whose last thread has exited. Until then its files are
+/// open, and their file system is in use.
 fn has_ended(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let is_zombie = stat.rfind(')').is_some_and(|end| stat[end + 1..].trim_start().starts_with('Z'));
@@ -124,7 +128,8 @@ mod tests {
 
     use super::*;
 
-    /// Its first thread ends, and with it all that the system shows of a process; another goes on until its input ends.
+    /// A program whose main thread exits, which hides its details in `/proc`, while another thread
+    /// runs until its input ends.
     const ENDING: &str = "
         #include <pthread.h>
         #include <unistd.h>
@@ -133,7 +138,7 @@ mod tests {
     ";
 
     #[test]
-    fn a_process_that_is_ending_is_waited_for_and_not_taken_for_a_stranger() {
+    fn exiting_process_is_awaited_and_not_treated_as_foreign() {
         if !cfg!(target_os = "linux") {
             return;
         }
@@ -158,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_ended_is_not_at_work_though_nobody_has_asked_how() {
+    fn zombie_is_not_running() {
         let mut child = Command::new("sleep").arg("600").spawn().unwrap();
         let process = Identity::of(child.id()).unwrap();
         assert!(is_at_work(&process));
@@ -171,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_is_known_by_its_start_and_not_by_its_number_alone() {
+    fn identity_includes_start_time() {
         let me = Identity::of(std::process::id()).unwrap();
         assert!(lives(&me));
         let Some(started) = me.started else { return };

@@ -1,5 +1,7 @@
-//! What the machine itself shows of a run: mounts and loop devices of its files, processes that name them, disks that are half lost,
-//! control groups that are called after it, network namespaces in which somebody is. (In one in which nobody is nothing can be seen any more, and its end is the kernel's.)
+//! Scan of the machine for a run's leftovers: mounts, loop devices, processes, partly wiped disks,
+//! control groups and occupied network namespaces.
+//!
+//! An empty network namespace cannot be observed, and the kernel removes it.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -10,13 +12,13 @@ use std::path::{Path, PathBuf};
 use super::{name_of, namespace, wiped_disk};
 use crate::host::resources;
 
-/// What is there of the run in `folder`. The watchdog, which ends by itself, is not counted.
+/// Lists the leftovers of the run in `folder`. The watchdog, which exits by itself, is not counted.
 ///
 /// # Errors
-/// The machine does not tell: then nobody knows that nothing is left.
+/// The machine cannot be inspected, so leftovers cannot be ruled out.
 pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
     let folder = match folder.canonicalize() {
-        // Without its folder nothing can be there: a file system cannot be mounted in none.
+        // Nothing can be mounted in a folder that does not exist.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         found => found?,
     };
@@ -27,17 +29,17 @@ pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
     let namespaces = namespace::within(&name_of(&folder))?;
     let namespaces = namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
     let groups = resources::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
-    let emptied = wiped_disk::half_gone(&folder)?.into_iter().map(|at| format!("the rest of a lost disk, {}", at.display()));
+    let emptied = wiped_disk::half_gone(&folder)?.into_iter().map(|at| format!("the remains of a lost disk, {}", at.display()));
     Ok(mounts.chain(loops).chain(processes).chain(emptied).chain(namespaces).chain(groups).collect())
 }
 
 /// # Errors
-/// The machine does not tell.
+/// The mount table cannot be read.
 pub fn is_mounted(at: &Path) -> io::Result<bool> {
     Ok(mounts()?.iter().any(|mount| mount == at))
 }
 
-/// Of Linux alone: elsewhere the tool mounts nothing.
+/// Returns `nothing` on systems other than Linux, where the tool mounts nothing.
 fn or_nothing_elsewhere<T>(found: io::Result<T>, nothing: T) -> io::Result<T> {
     if cfg!(target_os = "linux") { found } else { Ok(nothing) }
 }
@@ -46,18 +48,18 @@ fn mounts() -> io::Result<Vec<PathBuf>> {
     Ok(mount_table()?.into_iter().map(|mount| mount.at).collect())
 }
 
-/// One line of this process' namespace of mounts.
+/// One entry in the mount table of this process.
 pub(crate) struct Mount {
     pub(crate) at: PathBuf,
-    /// What of the file system is there.
+    /// The part of the file system that is mounted.
     pub(crate) root: PathBuf,
     pub(crate) kind: String,
-    /// Of the file system.
+    /// Options of the file system, not of the mount.
     pub(crate) options: String,
 }
 
 /// # Errors
-/// The machine does not tell.
+/// The mount table cannot be read.
 pub(crate) fn mount_table() -> io::Result<Vec<Mount>> {
     let table = or_nothing_elsewhere(fs::read("/proc/self/mountinfo"), Vec::new())?;
     Ok(table.split(|byte| *byte == b'\n').filter_map(mount).collect())
@@ -76,7 +78,7 @@ fn path(bytes: Vec<u8>) -> PathBuf {
     PathBuf::from(OsString::from_vec(bytes))
 }
 
-/// Blanks, tabs, line ends and backslashes are written as a backslash and three octal digits there.
+/// Decodes the octal escapes that the mount table uses for spaces, tabs, newlines and backslashes.
 fn unescaped(mut field: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
     while let Some((first, rest)) = field.split_first() {
@@ -111,25 +113,27 @@ pub(super) fn pids() -> io::Result<impl Iterator<Item = u32>> {
     Ok(processes.into_iter().flatten().flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()))
 }
 
-/// Processes that the tool started for the run in `folder`, but for the watchdog.
+/// Returns the processes that the tool started for the run in `folder`, except the watchdog.
 pub(super) fn processes_of(folder: &Path) -> io::Result<Vec<u32>> {
     let is_its = |pid: &u32| is_started_for(folder, &command_line(*pid)) || is_a_command_in(folder, *pid);
     Ok(pids()?.filter(is_its).collect())
 }
 
-/// Of a process that has given back its memory it is empty.
+/// Returns the command line, which is empty once the process has released its memory.
 pub(super) fn command_line(pid: u32) -> Vec<u8> {
     fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default()
 }
 
-/// As the tool starts it: a node, or what makes and mounts its disk. (Others may name the folder: who looks at it.)
+/// Matches a node, `mkfs.ext4` or `mount` as the tool starts it. Other processes, such as a pager,
+/// may also name the folder.
 fn is_started_for(folder: &Path, command_line: &[u8]) -> bool {
     let mut words = command_line.split(|byte| *byte == 0);
     let is_ours = matches!((words.next(), words.next()), (Some(b"mount" | b"mkfs.ext4"), _) | (_, Some(b"node")));
     is_ours && names(folder, command_line)
 }
 
-/// As the tool gives one in an operator's place: it names nothing of the run, and works in its folder.
+/// Matches a `member` command that the tool runs in place of an operator. It names no file of the
+/// run, but runs in its folder.
 fn is_a_command_in(folder: &Path, pid: u32) -> bool {
     command_line(pid).split(|byte| *byte == 0).nth(1) == Some(b"member") && works_in(folder, pid)
 }
@@ -155,12 +159,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mount_point_is_found_whatever_its_name() {
+    fn octal_escapes_are_decoded() {
         assert_eq!(unescaped(br"/a\040b\011c\012d\134e/\377\09"), b"/a b\tc\nd\\e/\xff\\09");
     }
 
     #[test]
-    fn a_line_of_the_table_of_mounts_says_what_is_mounted_where() {
+    fn mount_table_line_is_parsed() {
         let line = br"36 35 98:0 /mnt1 /mnt\0402 rw,noatime master:1 shared:3 - cgroup cgroup rw,cpu,cpuacct";
         let Mount { at, root, kind, options } = mount(line).unwrap();
         assert_eq!((at, root), (PathBuf::from("/mnt 2"), PathBuf::from("/mnt1")));
@@ -169,18 +173,18 @@ mod tests {
     }
 
     #[test]
-    fn a_node_of_a_run_is_not_taken_for_one_of_a_run_whose_name_begins_alike() {
+    fn run_is_not_confused_with_one_that_shares_its_prefix() {
         let line = b"/bin/stampede\0node\0--config\0/drills/run2/nodes/node-1/node.toml\0";
         assert!(is_started_for(Path::new("/drills/run2"), line));
         assert!(!is_started_for(Path::new("/drills/run"), line));
         assert!(
             !is_started_for(Path::new("/drills/run2"), b"less\0/drills/run2/nodes/node-1/stderr.log\0"),
-            "somebody looks at it"
+            "a pager is not a process of the run"
         );
     }
 
     #[test]
-    fn a_folder_in_which_nothing_runs_is_clean() {
+    fn idle_folder_has_no_leftovers() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(scan(folder.path()).unwrap(), Vec::<String>::new());
         assert!(!is_mounted(folder.path()).unwrap());

@@ -1,6 +1,6 @@
-//! A disk that is lost. It is empty at once, for its data directory is given another name, and then removed under that.
+//! Disk wipe: renames a node's data directory, which empties it atomically, and then removes it.
 //!
-//! Nobody can give it back. What can be left behind is the rest of one whose removal was broken off.
+//! A wipe cannot be reverted. An interrupted removal leaves the renamed directory behind.
 
 use std::fs;
 use std::io;
@@ -10,13 +10,13 @@ use anyhow::{Context, ensure};
 
 use super::{Journal, Undo};
 
-/// What a data directory is called from when it is lost until it is gone. It stays on its own disk.
+/// Name of a data directory during its removal. It stays on the same disk.
 const NAME: &str = "lost-data";
 
-/// Whoever used it must be gone. A directory that is not there is empty.
+/// Wipes a data directory, if it exists. Its node must have exited.
 ///
 /// # Errors
-/// It cannot be removed, or that it will be cannot be written down.
+/// The directory cannot be removed, or the journal cannot be written.
 pub(crate) fn empty(data: &Path, journal: &Journal) -> anyhow::Result<()> {
     let at = data.with_file_name(NAME);
     let undo = Undo::Discard { at: at.clone() };
@@ -24,29 +24,29 @@ pub(crate) fn empty(data: &Path, journal: &Journal) -> anyhow::Result<()> {
     match fs::rename(data, &at) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         renamed => {
-            renamed.and_then(|()| fs::remove_dir_all(&at)).with_context(|| format!("emptying {}", data.display()))?;
+            renamed.and_then(|()| fs::remove_dir_all(&at)).with_context(|| format!("wiping {}", data.display()))?;
         }
     }
     journal.done(&undo).context("writing the undo journal")
 }
 
-/// Whether there was anything left.
+/// Completes an interrupted wipe. Returns whether anything was left.
 ///
 /// # Errors
-/// It cannot be removed, or is none of the run in `folder`.
+/// The directory cannot be removed, or is not a wiped disk of the run in `folder`.
 pub(super) fn discard(folder: &Path, at: &Path) -> anyhow::Result<bool> {
     let found = match at.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         found => found?,
     };
-    // (A link would lead elsewhere.)
+    // A symbolic link could point outside the run.
     let is_its = found == at && at.starts_with(folder) && at.file_name().is_some_and(|name| name == NAME);
-    ensure!(is_its, "it is no lost disk in {}", folder.display());
+    ensure!(is_its, "it is not a lost disk in {}", folder.display());
     fs::remove_dir_all(at)?;
     Ok(true)
 }
 
-/// Beside the data directories of a run's nodes: in their own folders, or on their own disks.
+/// Finds interrupted wipes next to the nodes' data directories, in their folders or on their disks.
 ///
 /// # Errors
 /// A folder cannot be read.
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_disk_is_empty_and_nothing_of_it_is_left_to_be_taken_back() {
+    fn completed_wipe_leaves_nothing_to_undo() {
         let (_folder, root, data) = run();
         let journal = Journal::create(&root).unwrap();
         empty(&data, &journal).unwrap();
@@ -90,23 +90,23 @@ mod tests {
         assert!(left(&root).unwrap().is_empty(), "what is lost can be lost again");
     }
 
-    /// As a tool leaves it that is killed in the middle of it.
+    /// The tool was killed during the wipe.
     #[test]
-    fn a_disk_that_is_half_lost_is_seen_by_the_scan_and_is_gone_when_it_is_healed() {
+    fn interrupted_wipe_is_found_and_healed() {
         let (_folder, root, data) = run();
         let at = data.with_file_name(NAME);
         let journal = Journal::create(&root).unwrap();
         journal.will(&Undo::Discard { at: at.clone() }).unwrap();
         assert_eq!(scan(&root).unwrap(), Vec::<String>::new(), "it was not begun");
         fs::rename(&data, &at).unwrap();
-        assert_eq!(scan(&root).unwrap(), [format!("the rest of a lost disk, {}", at.display())]);
+        assert_eq!(scan(&root).unwrap(), [format!("the remains of a lost disk, {}", at.display())]);
         let healed = heal(&root, Duration::ZERO, &Confirmed::default()).unwrap();
         assert_eq!((healed.undone.len(), healed.left.len()), (1, 0), "{healed:?}");
         assert!(!at.exists() && scan(&root).unwrap().is_empty());
     }
 
     #[test]
-    fn what_is_no_lost_disk_of_the_run_is_left_alone_whatever_its_journal_says() {
+    fn discard_rejects_paths_that_are_not_wiped_disks_of_the_run() {
         let (_folder, root, data) = run();
         let (_other_folder, _, foreign) = run();
         let foreign = foreign.with_file_name(NAME);
@@ -115,7 +115,7 @@ mod tests {
         std::os::unix::fs::symlink(&data, &link).unwrap();
         for at in [&data, &foreign, &link] {
             let error = discard(&root, at).unwrap_err();
-            assert!(error.to_string().contains("it is no lost disk in"), "{error}");
+            assert!(error.to_string().contains("it is not a lost disk in"), "{error}");
         }
         assert!(data.join("log/000004.log").is_file() && foreign.is_dir());
     }

@@ -1,4 +1,5 @@
-//! One directed link: takes the connections of one node and carries their bytes to another, as far as the matrix lets them pass.
+//! Proxy for one directed link: accepts connections from one node and forwards their bytes to
+//! another, subject to the link's state.
 
 use std::net::SocketAddr;
 
@@ -16,10 +17,11 @@ use crate::host::network::link_state::{Hit, Matrix, Passage};
 
 /// Bytes that are read at once.
 const CHUNK_BYTES: usize = 16 * 1024;
-/// Chunks on their way: with them and the buffers of the sockets, what a sender may send into a cut.
+/// Maximum number of chunks in flight. Together with the socket buffers, this limits how much a
+/// sender can write into a cut.
 const CHUNKS_ON_THE_WAY: usize = 64;
 
-/// What carries bytes in one direction knows this.
+/// One direction of a link, as seen by the task that forwards its bytes.
 #[derive(Clone)]
 pub(super) struct Way {
     matrix: Matrix,
@@ -31,13 +33,13 @@ impl Way {
         Self { matrix, direction }
     }
 
-    /// Drawn per chunk, from a generator that begins the same for each direction.
+    /// Returns the generator for per-chunk jitter. Its seed depends only on the direction.
     fn random(&self) -> ChaCha8Rng {
         let (from, to) = self.direction;
         ChaCha8Rng::seed_from_u64(u64::from(from) << 16 | u64::from(to))
     }
 
-    /// When what is sent now arrives, if nothing holds it.
+    /// Returns the arrival time of data sent now, unless a cut delays it.
     fn due(&self, random: &mut ChaCha8Rng) -> Instant {
         match self.matrix.of(self.direction) {
             Passage::Free | Passage::Cut | Passage::Reset => Instant::now(),
@@ -56,13 +58,13 @@ impl Way {
     }
 }
 
-/// Until it is dropped.
+/// Accepts and forwards connections until it is dropped.
 pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: Way, backward: Way) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
-                // One that ended before it was accepted is nobody's.
+                // Ignore a connection that closed before it was accepted.
                 if let Ok((dialled, _)) = accepted {
                     connections.spawn(carry(dialled, target, forward.clone(), backward.clone()));
                 }
@@ -73,13 +75,13 @@ pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: Wa
 }
 
 async fn carry(mut dialled: TcpStream, target: SocketAddr, forward: Way, backward: Way) {
-    // A connection is made by packets of both directions.
+    // A TCP handshake needs both directions.
     forward.matrix.until_open(&[forward.direction, backward.direction]).await;
     let Ok(mut accepted) = TcpStream::connect(target).await else {
-        // Its other end is told by the close.
+        // Closing the connection tells the dialling node.
         return;
     };
-    // Delays are the matrix's.
+    // Only the link's state may add delay.
     let (_, _) = (dialled.set_nodelay(true), accepted.set_nodelay(true));
     let reset = forward.clone();
     let (dialled_read, dialled_write) = dialled.split();
@@ -90,14 +92,14 @@ async fn carry(mut dialled: TcpStream, target: SocketAddr, forward: Way, backwar
         biased;
         () = reset.matrix.until_reset(reset.direction) => {
             reset.matrix.note(reset.direction, Hit::Reset);
-            // So that each is closed by a reset. (One that has ended already is nobody's to tell.)
+            // Zero linger makes each close a reset. It fails harmlessly on a closed connection.
             let (_, _) = (dialled.set_zero_linger(), accepted.set_zero_linger());
         }
         _ = carried => {}
     }
 }
 
-/// Carries until the sender's end, and closes the receiver's behind it.
+/// Forwards until the sender closes, and then closes the receiver's side.
 async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: Way) {
     let (sent, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_ON_THE_WAY);
     let read = async {
@@ -121,7 +123,7 @@ async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: Way) {
         }
         way.until_open().await;
         let _closed = to.shutdown().await;
-        // Whoever still sends must not wait for room.
+        // Unblock the reader if it is waiting for buffer space.
         arriving.close();
     };
     tokio::join!(read, write);

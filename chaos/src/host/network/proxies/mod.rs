@@ -1,12 +1,14 @@
-//! A proxy on loopback for every directed link. No privilege is needed.
+//! Proxy back end: one TCP proxy on loopback for each directed link. It needs no privileges.
 //!
-//! The link from node i to node j is what i dials to call j. Bytes from i to j go forward on the connections that i made and
-//! backward on those that j made, so that a cut from i to j stops both. (The proxy goes on acknowledging what comes the other way, so
-//! that the open direction does not stall for want of acknowledgements, as with lost packets it would in time.) What is sent is kept,
-//! as TCP keeps what nobody acknowledged, and arrives when the cut is healed; a connection made meanwhile gets nowhere until then,
-//! and the end of one is not heard of either.
+//! Node i dials the link from i to j in order to reach j. Bytes from i to j travel forward on
+//! connections that i opened and backward on those that j opened, and a cut from i to j stops both.
+//! The proxy keeps acknowledging traffic in the other direction, so that direction does not stall
+//! for lack of acknowledgements, as it eventually would with packet loss.
 //!
-//! A reset ends the connections of a link, towards both nodes, and those that are made while it lasts.
+//! Data sent during a cut is buffered, as TCP buffers unacknowledged data, and arrives when the cut
+//! is healed. New connections and closes are also delayed until then.
+//!
+//! A reset ends a link's connections towards both nodes, including those opened while it lasts.
 
 mod link;
 
@@ -20,7 +22,8 @@ use tokio::task::JoinSet;
 use super::Direction;
 use super::link_state::Matrix;
 
-/// For nodes that listen for their peers at these addresses: what each dials to call each other, and the proxies behind.
+/// Starts proxies for nodes whose peer listeners are at `peers`. Returns the address to dial for
+/// each direction, and the proxy tasks.
 ///
 /// # Errors
 /// There is no free port.
@@ -32,8 +35,8 @@ pub(super) async fn start(
     let mut links = JoinSet::new();
     let mut addresses = BTreeMap::new();
     for &(from, to) in directions {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.context("a port for a link")?;
-        addresses.insert((from, to), listener.local_addr().context("the address of a link")?);
+        let listener = TcpListener::bind(("127.0.0.1", 0)).await.context("binding a proxy port")?;
+        addresses.insert((from, to), listener.local_addr().context("reading a proxy's address")?);
         let way = |direction| link::Way::new(matrix.clone(), direction);
         links.spawn(link::serve(listener, peers[&to], way((from, to)), way((to, from))));
     }
@@ -51,9 +54,9 @@ mod tests {
     use super::*;
     use crate::host::network::{Hit, Impairment, Network, Passage};
 
-    /// Longer than loopback needs: waited for in full where nothing may come.
+    /// How long to wait to confirm that nothing arrives. Longer than loopback needs.
     const A_WHILE: Duration = Duration::from_millis(100);
-    /// What must come has come by then, whatever else the machine does.
+    /// Timeout for data that must arrive, even on a busy machine.
     const SOON: Duration = Duration::from_secs(60);
 
     /// Two nodes, of which the second listens; the connection that the first made, and the second's end of it.
@@ -77,7 +80,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cut_of_one_direction_keeps_what_is_sent_and_lets_the_other_pass() {
+    async fn one_way_cut_buffers_data_and_leaves_other_direction_open() {
         let (network, _listener, mut dialled, mut accepted) = connected().await;
         dialled.write_all(b"ping").await.unwrap();
         assert!(arrives(&mut accepted, b"ping").await);
@@ -92,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_made_during_a_cut_gets_nowhere_until_it_is_healed() {
+    async fn connection_opened_during_cut_waits_for_heal() {
         let (network, listener, _dialled, _accepted) = connected().await;
         for cut in [(1, 2), (2, 1)] {
             network.set([cut], Passage::Cut).unwrap();
@@ -106,7 +109,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_end_of_a_connection_is_not_heard_of_across_a_cut() {
+    async fn close_is_not_delivered_across_cut() {
         let (network, _listener, dialled, mut accepted) = connected().await;
         network.set([(1, 2)], Passage::Cut).unwrap();
         drop(dialled);
@@ -116,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_reset_ends_what_is_connected_and_what_is_connected_meanwhile() {
+    async fn reset_ends_existing_and_new_connections() {
         let (network, listener, mut dialled, mut accepted) = connected().await;
         let is_reset = async |stream: &mut TcpStream| {
             let read = timeout(SOON, stream.read(&mut [0])).await.unwrap();
@@ -139,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_slow_link_delays_and_keeps_the_order() {
+    async fn slow_link_delays_and_preserves_order() {
         let (network, _listener, mut dialled, mut accepted) = connected().await;
         let slow = Passage::Impaired(Impairment { delay: A_WHILE / 2, jitter: A_WHILE / 4, ..Default::default() });
         network.set([(1, 2)], slow).unwrap();
@@ -154,7 +157,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn where_nobody_listens_the_connection_ends() {
+    async fn connection_closes_if_target_is_not_listening() {
         let (network, _listener, ..) = connected().await;
         let mut dialled = TcpStream::connect(network.dial((2, 1)).unwrap()).await.unwrap();
         let mut byte = [0];

@@ -1,4 +1,4 @@
-//! Packets of one direction that arrive later, in the order of their moments.
+//! Delay queue for one direction: delivers packets in order of their due time.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -9,10 +9,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::host::network::tun::Tun;
 
-/// On their way in one direction: a second of a link with a megabyte and a half on it. More are dropped, as by a switch.
+/// Maximum number of delayed packets per direction: one second of traffic at 1.5 MB/s. Further
+/// packets are dropped, as by a real switch.
 pub(super) const PACKETS_LATE_MAX: usize = 1_024;
 
-/// Ordered by its moment, and by its number among those of one moment.
+/// A delayed packet, ordered by due time and then by sequence number.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Late {
     pub(super) due: Instant,
@@ -20,7 +21,7 @@ pub(super) struct Late {
     pub(super) packet: Vec<u8>,
 }
 
-/// Until nobody sends any more.
+/// Delivers packets until the channel closes.
 pub(super) async fn deliver(mut coming: mpsc::Receiver<Late>, to: Arc<Tun>) {
     let mut waiting = BinaryHeap::new();
     loop {
@@ -32,7 +33,7 @@ pub(super) async fn deliver(mut coming: mpsc::Receiver<Late>, to: Arc<Tun>) {
             },
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
                 let Some(Reverse(late)) = waiting.pop() else { continue };
-                // Who does not take it has lost it.
+                // A packet that the interface rejects is lost.
                 let _lost = to.write(&late.packet);
             }
         }

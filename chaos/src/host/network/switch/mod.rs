@@ -1,8 +1,9 @@
-//! The tool as the packet switch: each node has one interface to it, a TUN device in the node's own namespace.
+//! Switch back end: the tool forwards packets between TUN devices, one in each node's namespace.
 //!
-//! A packet is read where its sender's kernel sent it, meets what the matrix says of its direction (`gate`), and is written where
-//! its receiver's kernel takes it, at once or later (`line`). A cut really loses packets: TCP sends them again, backs off, and gives
-//! connections up, as between machines. Only IPv4 between nodes passes; what else a kernel sends by itself is nobody's.
+//! The switch reads a packet from the sender's device, applies the link's state (`packet_filter`),
+//! and writes it to the receiver's device, either immediately or later (`delay_queue`). A cut
+//! really drops packets, so TCP retransmits, backs off and abandons connections, as it does between
+//! machines. Only IPv4 between nodes is forwarded; other kernel traffic is discarded.
 
 mod delay_queue;
 mod packet_filter;
@@ -23,17 +24,18 @@ use super::{Direction, address};
 use delay_queue::{Late, PACKETS_LATE_MAX};
 use packet_filter::Gate;
 
-/// Of an interface; nothing longer is read from one.
+/// MTU of each interface. No longer packet is read from one.
 pub(super) const MTU_BYTES: usize = 1_500;
 
-/// Carries between these ends until the tasks are dropped. Within a tokio runtime.
+/// Forwards packets between these devices until the returned tasks are dropped. Must be called in a
+/// Tokio runtime.
 ///
 /// # Errors
-/// The runtime cannot watch them.
+/// A device cannot be registered with the runtime.
 pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &Matrix) -> anyhow::Result<JoinSet<()>> {
     let mut tuns = BTreeMap::new();
     for (node, end) in ends {
-        tuns.insert(node, Arc::new(Tun::new(end).context("watching an interface")?));
+        tuns.insert(node, Arc::new(Tun::new(end).context("registering a TUN device")?));
     }
     let mut carriers = JoinSet::new();
     for (&from, tun) in &tuns {
@@ -52,7 +54,7 @@ pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &Matrix) -> an
 
 async fn carry(tun: Arc<Tun>, mut ways: BTreeMap<Ipv4Addr, Way>) {
     let mut packet = [0; MTU_BYTES];
-    // It fails when the interface is gone, and the node with it.
+    // The read fails once the interface has gone, together with its node.
     while let Ok(length) = tun.read(&mut packet).await {
         let packet = &mut packet[..length];
         if let Some(way) = destination(packet).and_then(|to| ways.get_mut(&to)) {
@@ -68,7 +70,7 @@ struct Way {
     gate: Gate,
     end: Arc<Tun>,
     late: mpsc::Sender<Late>,
-    /// Of the packets that come later.
+    /// Sequence number of the last delayed packet.
     number: u64,
 }
 
@@ -93,14 +95,14 @@ impl Way {
     }
 }
 
-/// Of an IPv4 packet (RFC 791, section 3.1).
+/// Returns the destination of an IPv4 packet (RFC 791, section 3.1).
 fn destination(packet: &[u8]) -> Option<Ipv4Addr> {
     let is_ipv4 = packet.first()? >> 4 == 4;
     let to: [u8; 4] = packet.get(16..20)?.try_into().ok()?;
     is_ipv4.then(|| to.into())
 }
 
-/// How long the head of an IPv4 packet is.
+/// Returns the header length of an IPv4 packet.
 fn head_bytes(packet: &[u8]) -> usize {
     packet.first().map_or(0, |first| usize::from(first & 0x0f) * 4)
 }

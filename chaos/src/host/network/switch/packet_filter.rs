@@ -1,6 +1,8 @@
-//! What becomes of one packet: drawn from the direction's own generator, so that a seed and the same packets give the same fates.
+//! Packet filter: decides whether each packet is dropped, delayed, reordered, duplicated or
+//! corrupted.
 //!
-//! It reads no clock and sends nothing: a packet and a moment in, its fate out.
+//! Each direction has its own random generator, so the same seed and packets give the same
+//! decisions. The filter reads no clock and does no I/O.
 
 use std::time::Duration;
 
@@ -12,21 +14,21 @@ use crate::host::network::Direction;
 use crate::host::network::link_state::{Hit, Impairment, Passage};
 use crate::scenario::Share;
 
-/// A packet that is to be overtaken comes so much later than its turn: many times what a link between nodes takes.
+/// Extra delay of a reordered packet: many times the latency of a link between nodes.
 const OVERTAKEN_FOR: Duration = Duration::from_millis(5);
 
-/// Of one direction.
+/// Filter for one direction.
 pub(super) struct Gate {
     random: ChaCha8Rng,
-    /// The last one is there then: jitter does not change their order.
+    /// Due time of the previous packet, so that jitter preserves order.
     last_due: Instant,
-    /// A link of limited rate has sent all that came before by then.
+    /// The time at which a rate-limited link finishes sending all earlier packets.
     sent_by: Instant,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Fate {
-    /// When it arrives, each time that it does: never, once or twice.
+    /// Arrival times of the packet: none, one or two.
     pub(super) due: Vec<Instant>,
     pub(super) hits: Vec<Hit>,
 }
@@ -38,11 +40,11 @@ impl Gate {
         Self { random, last_due: now, sent_by: now }
     }
 
-    /// Changes the packet if its fate is to be changed.
+    /// Decides what happens to a packet, and corrupts it in place if so decided.
     pub(super) fn pass(&mut self, passage: &Passage, packet: &mut [u8], now: Instant) -> Fate {
         match passage {
             Passage::Free => Fate { due: vec![now], hits: Vec::new() },
-            // (A connection is not the switch's to reset, and no scenario asks it to.)
+            // The switch cannot reset connections, and no scenario asks it to.
             Passage::Cut | Passage::Reset => Fate { due: Vec::new(), hits: vec![Hit::Cut] },
             Passage::Impaired(by) => self.impair(by, packet, now),
         }
@@ -75,7 +77,7 @@ impl Gate {
         self.random.random_range(0..Share::WHOLE) < share.ppm()
     }
 
-    /// When its last byte has left.
+    /// Returns the time at which the packet's last byte is sent.
     fn sent(&mut self, by: &Impairment, bytes: usize, now: Instant) -> Instant {
         let Some(rate) = by.bytes_per_s else { return now };
         let takes_ns = bytes as u64 * 1_000_000_000 / rate.bytes();
@@ -83,8 +85,9 @@ impl Gate {
         self.sent_by
     }
 
-    /// One, behind the head of IP, where the checksums of TCP and UDP cover it. (A single byte always shows in a sum of
-    /// ones' complement; two could make up for each other.) Nothing, if there is none.
+    /// Changes one byte after the IP header, where the TCP and UDP checksums cover it. A single
+    /// change always shows in a ones' complement sum, whereas two could cancel out. Returns false
+    /// if the packet has no payload.
     fn change_a_byte(&mut self, packet: &mut [u8]) -> bool {
         let head = super::head_bytes(packet);
         let Some(body) = packet.get_mut(head..).filter(|body| !body.is_empty()) else { return false };
@@ -103,7 +106,7 @@ mod tests {
         Share::try_from(text.to_owned()).unwrap()
     }
 
-    /// Of 20 bytes of head and 80 behind.
+    /// A packet with a 20-byte header and an 80-byte payload.
     fn packet() -> Vec<u8> {
         let mut packet = vec![0; 100];
         packet[0] = 0x45;
@@ -122,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_free_way_does_nothing_and_a_cut_one_lets_nothing_pass() {
+    fn free_link_passes_and_cut_link_drops() {
         let now = Instant::now();
         let mut gate = Gate::new(7, (1, 2), now);
         let mut sent = packet();
@@ -132,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn about_the_share_of_packets_is_hit_and_the_same_ones_for_a_seed() {
+    fn impairment_rates_are_met_and_deterministic() {
         let all = Impairment {
             loss: share("20%"),
             reorder: share("10%"),
@@ -155,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn jitter_keeps_the_order_and_a_packet_that_is_to_be_overtaken_is() {
+    fn jitter_preserves_order_and_reordering_breaks_it() {
         let ms = Duration::from_millis;
         let slow = Impairment { delay: ms(10), jitter: ms(10), ..Default::default() };
         let due: Vec<Instant> = fates(slow, 100).iter().map(|fate| fate.due[0]).collect();
@@ -167,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limited_rate_sends_one_packet_after_the_other() {
+    fn rate_limit_spaces_packets() {
         let rate = Impairment { bytes_per_s: Some(Size::try_from("1KiB".to_owned()).unwrap()), ..Default::default() };
         let fates = fates(rate, 3);
         let gap = |pair: &[Fate]| pair[1].due[0] - pair[0].due[0];
@@ -176,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn one_byte_behind_the_head_is_changed_and_nothing_else() {
+    fn corruption_changes_exactly_one_payload_byte() {
         let (now, passage) = (Instant::now(), Passage::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
         let mut gate = Gate::new(7, (1, 2), now);
         for _ in 0..1_000 {
