@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Evidence, Finding};
+use super::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
 use crate::scenario::{FaultKind, Required};
 use crate::util::hash::Set;
 
 #[must_use]
 pub fn faults_landed(evidence: &Evidence) -> Finding {
-    let mut finding = Finding::new("V20", "the required faults landed, in the wanted state");
+    let mut finding = Finding::of(Invariant::FaultCoverage);
     let landed = landed(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {

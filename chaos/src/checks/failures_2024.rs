@@ -7,10 +7,10 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::consistency::idempotence::NaturalId;
+use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
-use super::{Case, Evidence, Finding, ObjectiveResults, Replay, Violation};
+use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
 use crate::checks::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
 use crate::model::{Answer, order_text};
@@ -43,7 +43,7 @@ pub struct Failure2024 {
 }
 
 impl Failure2024 {
-    fn of(mut finding: Finding, shown_by: &[&str], provoked: &[String]) -> Self {
+    fn of(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
         const NOT_TRIED: &str = "its scenario provokes this failure, and the run was never in its way";
         if provoked.contains(&finding.id) {
             if finding.id != FailureOf2024::Unreachable.name() {
@@ -54,7 +54,7 @@ impl Failure2024 {
             }
         }
         let Finding { id, name, checked, violations, shown, inconclusive, objectives, .. } = finding.conclude();
-        let shown_by = shown_by.iter().map(|id| (*id).to_owned()).collect();
+        let shown_by = shown_by.iter().map(|invariant| invariant.id().to_owned()).collect();
         Self { name: id, what: name, shown_by, checked, violations, shown, inconclusive, objectives }
     }
 
@@ -130,18 +130,18 @@ pub fn failures_2024(
     of_orders: OfOrders,
     findings: &[Finding],
 ) -> Vec<Failure2024> {
-    let of = |id: &str| findings.iter().find(|finding| finding.id == id);
+    let of = |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
     let [no_quota, twice, burned] = of_orders.0;
-    let unreachable = unreachable(evidence, writes, of("V14"));
-    let unknown = unknown(evidence, replay, of("V12"));
-    let judged: [(Finding, &[&str]); 5] = [
-        (no_quota, &["V1", "V5"]),
-        (twice, &["V5", "V6", "V7"]),
-        (burned, &["V2", "V8"]),
-        (unreachable, &["V14"]),
-        (unknown, &["V12", "V11"]),
+    let unreachable = unreachable(evidence, writes, of(Invariant::Recovery));
+    let unknown = unknown(evidence, replay, of(Invariant::UnknownsResolve));
+    let failures: [(Finding, &[Invariant]); 5] = [
+        (no_quota, &[Invariant::Durability, Invariant::IssuedOrRefunded]),
+        (twice, &[Invariant::IssuedOrRefunded, Invariant::MoneyBalances, Invariant::Reconciliation]),
+        (burned, &[Invariant::UniqueSerials, Invariant::Idempotence]),
+        (unreachable, &[Invariant::Recovery]),
+        (unknown, &[Invariant::UnknownsResolve, Invariant::Linearizability]),
     ];
-    judged.map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked)).into()
+    failures.map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked)).into()
 }
 
 /// A payment that reached the ledger, whether anybody was told or not.

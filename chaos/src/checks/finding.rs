@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Invariant;
+
 /// Texts that are kept, for safety and for objectives each, so that neither can push out the other.
 /// All violations are counted.
 const SHOWN_MAX: usize = 20;
@@ -49,6 +51,13 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// An empty finding for an invariant.
+    #[must_use]
+    pub fn of(invariant: Invariant) -> Self {
+        Self::new(invariant.id(), invariant.title())
+    }
+
+    /// An empty finding with any id, such as the name of a failure of 2024.
     #[must_use]
     pub fn new(id: &str, name: &str) -> Self {
         Self { id: id.into(), name: name.into(), ..Self::default() }

@@ -2,7 +2,7 @@
 
 use smallvec::smallvec;
 
-use super::consistency::commit_progress::Reach;
+use super::case::{Reach, log_is_short};
 use super::{Case, Evidence, Finding};
 use crate::checks::evidence::{Answered, Lot, Op, Scan, ScanRecords};
 use crate::history::{
@@ -164,7 +164,7 @@ pub(super) fn judged(evidence: &Evidence, lot: &Lot, check: impl Fn(&Case) -> Fi
 
 pub(super) fn of_case<T>(evidence: &Evidence, lot: &Lot, look: impl Fn(&Case) -> T) -> T {
     let (reach, codes) = (Reach::of(&evidence.shown), SerialCodes::new(KEY));
-    look(&Case::new(evidence, &reach, super::consistency::linearizability::log_is_short(evidence), &codes, lot))
+    look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, lot))
 }
 
 pub(super) fn lot(ops: Vec<Op>) -> Lot {

@@ -1,16 +1,35 @@
-//! The invariants, each judged from the evidence of a run. Ids and names are those of the verification plan.
+//! The checker: evaluates every [`Invariant`] against the evidence of a run.
 //!
-//! The log gives the order of everything; [`replay`] runs the judge's own model over it once, and the checks compare what
-//! clients, replicas and samples showed with what it says. What joins by order is judged lot by lot, on every core
-//! ([`lots`]); what goes over all calls or all replicas, once for the run.
+//! The committed log fixes the order of all writes, so the checker confirms that order instead of
+//! searching for one. It works in five steps:
+//!
+//! 1. [`evidence`] reads the run's files and sorts the calls into shards, so that everything about
+//!    one order is in one shard.
+//! 2. [`replay`] runs the checker's own model over the log, once. It compares reads, final scans
+//!    and the watch stream with the model, and adds each command's expected response to its shard.
+//! 3. [`sharded`] runs the per-order checks on the shards in parallel. A [`case`] is one shard with
+//!    the indexes that those checks share.
+//! 4. [`check_all`] runs the checks that need the whole run, and merges all results into one
+//!    [`Finding`] per invariant. [`failures_2024`] restates some of them from a buyer's view.
+//! 5. [`verdict`] turns the findings into the verdict and the exit code.
+//!
+//! The checks of steps 3 and 4 are grouped by subject:
+//!
+//! | module | subject | invariants |
+//! |---|---|---|
+//! | [`ledger`] | durability, serials, money, expiry | V1 to V7, V18 |
+//! | [`consistency`] | idempotence, effects, linearizability | V8 to V12, V17 |
+//! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
+//! | [`liveness`] | recovery, overload, resource use | V14, V15, V22, V23 |
+//! | [`coverage`] | whether the faults took effect | V20 |
 
+pub mod case;
 pub mod consistency;
 pub mod coverage;
 pub mod evidence;
 pub mod failures_2024;
 pub mod finding;
-#[cfg(test)]
-mod fixtures;
+pub mod invariant;
 pub mod ledger;
 pub mod liveness;
 pub mod replay;
@@ -18,68 +37,84 @@ pub mod replication;
 pub mod sharded;
 pub mod verdict;
 
+pub use case::Case;
 pub use evidence::Evidence;
 pub use finding::{Finding, ObjectiveResults, Violation};
+pub use invariant::Invariant;
 pub use replay::Replay;
-pub use sharded::{Case, OfLots};
+pub use sharded::OfLots;
 
-use consistency::idempotence::NaturalId;
+use consistency::idempotence::writes_were_sent;
+use consistency::linearizability::reads_fit;
+use consistency::real_time_order::in_real_time;
+use coverage::faults_landed;
 use evidence::beside;
+use ledger::accounting::serial_accounting;
+use ledger::durability::replicas_are_whole;
+use ledger::issued_or_refunded::no_policy_twice;
+use ledger::money::money_adds_up;
+use ledger::serials::claims_do_not_overlap;
+use liveness::overload::overload_is_shed_in_order;
+use liveness::recovery::bounded_recovery;
+use liveness::resource_growth::{memory_is_bounded, nothing_grows};
+use liveness::steady_state::no_lasting_damage;
 use liveness::timeline::Acknowledged;
+use replication::corruption::damage_is_told;
+use replication::lost_disks::lost_disks_come_back_anew;
+use replication::raft::raft_invariants;
+use replication::replicas::replicas_agree;
 
 #[doc(hidden)]
 pub use crate::aliases::checks::*;
 
-/// Every invariant that is due, in the order of their ids. `watched`: V21; `writes`: in the order in which they were acknowledged.
+/// Returns one finding for each invariant that applies to the run, ordered by id.
+///
+/// `watch_stream` is the replay's finding for V21. `writes` must be in acknowledgement order.
 #[must_use]
 pub fn check_all(
     evidence: &Evidence,
     replay: &Replay,
-    watched: Finding,
+    watch_stream: Finding,
     writes: &[Acknowledged],
-    of_lots: &mut OfLots,
+    shards: &mut OfLots,
 ) -> Vec<Finding> {
-    let (of_run, in_real_time) =
-        beside(|| of_run(evidence, replay, watched, writes, of_lots), || consistency::real_time_order::in_real_time(evidence));
-    // What contradicts a call directly is shown before what it entails.
-    let mut merged = std::mem::take(&mut of_lots.findings);
-    for finding in of_run.into_iter().chain(in_real_time) {
-        match merged.iter_mut().find(|there| there.id == finding.id) {
-            Some(there) => there.merge(finding),
+    let (whole_run, real_time) = beside(|| check_whole_run(evidence, replay, writes, shards), || in_real_time(evidence));
+    // The shards' findings come first, so that a direct contradiction of a call is shown before its
+    // consequences.
+    let mut merged = std::mem::take(&mut shards.findings);
+    for finding in whole_run.into_iter().chain([watch_stream]).chain(real_time) {
+        match merged.iter_mut().find(|existing| existing.id == finding.id) {
+            Some(existing) => existing.merge(finding),
             None => merged.push(finding),
         }
     }
-    merged.sort_by_key(|finding| finding.id[1..].parse::<u32>().unwrap_or(u32::MAX));
+    merged.sort_by_key(|finding| Invariant::from_id(&finding.id));
     merged.into_iter().map(Finding::conclude).collect()
 }
 
-#[expect(unused_qualifications, reason = "the short names are the released aliases")]
-fn of_run(
-    evidence: &Evidence,
-    replay: &Replay,
-    watched: Finding,
-    writes: &[Acknowledged],
-    of_lots: &mut OfLots,
-) -> Vec<Finding> {
-    let mut of_run = vec![
-        ledger::durability::replicas_are_whole(evidence, replay),
-        ledger::serials::claims_do_not_overlap(std::mem::take(&mut of_lots.claims)),
-        ledger::accounting::serial_accounting(evidence, std::mem::take(&mut of_lots.accounts)),
-        ledger::issued_or_refunded::no_policy_twice(evidence),
-        ledger::money::money_adds_up(evidence, replay, &of_lots.sums),
-        consistency::idempotence::writes_were_sent(evidence),
-        replication::replicas::replicas_agree(evidence),
-        liveness::recovery::bounded_recovery(evidence, writes),
-        liveness::steady_state::no_lasting_damage(evidence, writes),
-        replication::raft::raft_invariants(evidence),
-        replication::corruption::damage_is_told(evidence),
-        replication::lost_disks::lost_disks_come_back_anew(evidence),
-        coverage::faults_landed(evidence),
-        watched,
-        liveness::overload::overload_is_shed_in_order(evidence),
-        consistency::linearizability::reads_fit(evidence, replay),
+/// Runs the checks that span all calls, all replicas or the totals of all shards.
+fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged], shards: &mut OfLots) -> Vec<Finding> {
+    let mut findings = vec![
+        replicas_are_whole(evidence, replay),
+        claims_do_not_overlap(std::mem::take(&mut shards.claims)),
+        serial_accounting(evidence, std::mem::take(&mut shards.accounts)),
+        no_policy_twice(evidence),
+        money_adds_up(evidence, replay, &shards.sums),
+        writes_were_sent(evidence),
+        reads_fit(evidence, replay),
+        replicas_agree(evidence),
+        bounded_recovery(evidence, writes),
+        no_lasting_damage(evidence, writes),
+        raft_invariants(evidence),
+        damage_is_told(evidence),
+        lost_disks_come_back_anew(evidence),
+        faults_landed(evidence),
+        overload_is_shed_in_order(evidence),
     ];
-    of_run.extend(liveness::resource_growth::nothing_grows(evidence));
-    of_run.extend(liveness::resource_growth::memory_is_bounded(evidence));
-    of_run
+    findings.extend(nothing_grows(evidence));
+    findings.extend(memory_is_bounded(evidence));
+    findings
 }
+
+#[cfg(test)]
+mod fixtures;

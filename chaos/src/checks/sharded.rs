@@ -5,49 +5,21 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-use super::consistency::commit_progress::Reach;
-use super::consistency::idempotence::Groups;
+use super::case::{self, Reach};
 use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
 use super::failures_2024::OfOrders;
-use super::ledger::serials::{Claim, Sighting};
+use super::ledger::serials::Claim;
 use super::ledger::{accounting, durability, expiry, issued_or_refunded, money, reconciliation, serials};
 use super::liveness::timeline;
 use super::replication::raft;
 use super::{Evidence, Finding};
 use crate::checks::evidence::shards::STACKS_AT_ONCE;
-use crate::checks::evidence::{Lot, Lots, Moment, Scan, ScanRecords};
+use crate::checks::evidence::{Lots, Moment};
 use crate::model::serial_code::SerialCodes;
 
-/// A lot, ready to be judged.
-pub struct Case<'a> {
-    pub evidence: &'a Evidence,
-    pub reach: &'a Reach,
-    /// Replicas applied more than was exported.
-    pub log_is_short: bool,
-    pub codes: &'a SerialCodes,
-    pub lot: &'a Lot,
-    pub groups: Groups<'a>,
-    /// Every moment at which a serial was shown, in the order of series and number.
-    pub sightings: Vec<Sighting>,
-    /// What a replica holds of a lot that it holds nothing of.
-    pub nothing: ScanRecords,
-}
-
-impl<'a> Case<'a> {
-    #[must_use]
-    pub fn new(evidence: &'a Evidence, reach: &'a Reach, log_is_short: bool, codes: &'a SerialCodes, lot: &'a Lot) -> Self {
-        let (groups, sightings) = (idempotence::groups(&lot.ops), Vec::new());
-        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, sightings, nothing: ScanRecords::default() };
-        case.sightings = serials::sightings(&case);
-        case
-    }
-
-    /// Replicas with different records, each with those of the lot.
-    pub fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
-        let of = |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
-        self.evidence.distinct_scans().map(of)
-    }
-}
+// A released path.
+#[doc(hidden)]
+pub use super::case::Case;
 
 /// What lots came to.
 #[derive(Debug, Default)]
@@ -110,7 +82,7 @@ impl OfLots {
     /// # Errors
     /// What was sorted cannot be read.
     pub fn judge(evidence: &Evidence, lots: &Lots, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
-        let (reach, log_is_short) = (Reach::of(&evidence.shown), linearizability::log_is_short(evidence));
+        let (reach, log_is_short) = (Reach::of(&evidence.shown), case::log_is_short(evidence));
         let next = AtomicUsize::new(0);
         let judged: Mutex<Vec<(usize, Self)>> = Mutex::default();
         // As they come, which takes memory little by little: that of the model is still being given back.

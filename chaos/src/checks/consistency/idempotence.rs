@@ -1,64 +1,13 @@
 //! V8 and V17: however often something was asked or told, it happened once.
 
-use smallvec::SmallVec;
-
-use crate::util::hash::Map;
-
 use crate::checks::evidence::{Moment, Op};
-use crate::checks::{Case, Evidence, Finding};
-use crate::history::{Digest, OrderId, Outcome, PaymentName, Purpose, Request, SeriesCode, WriteAnswer, Written};
+use crate::checks::{Case, Evidence, Finding, Invariant};
+use crate::history::{Outcome, Purpose, WriteAnswer, Written};
 use crate::model::describe;
 
-/// What a write is idempotent by.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum NaturalId<'a> {
-    Series(SeriesCode),
-    Order(OrderId),
-    Payment(&'a PaymentName),
-    Cancel(OrderId),
-    Void(OrderId),
-    Stamp(OrderId, Digest),
-    Settlement(&'a PaymentName),
-    Policy(u32),
-}
-
-impl<'a> NaturalId<'a> {
-    /// `None` of a read.
-    #[must_use]
-    pub fn of(request: &'a Request) -> Option<Self> {
-        match request {
-            Request::OpenSeries { series, .. } => Some(Self::Series(*series)),
-            Request::PlaceOrder { order, .. } => Some(Self::Order(*order)),
-            Request::RecordPayment { payment, .. } => Some(Self::Payment(payment)),
-            Request::CancelOrder { order } => Some(Self::Cancel(*order)),
-            Request::VoidOrder { order } => Some(Self::Void(*order)),
-            Request::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
-            Request::SettleRefund { payment, .. } => Some(Self::Settlement(payment)),
-            Request::SetPolicy { version, .. } => Some(Self::Policy(*version)),
-            Request::GetOrder { .. }
-            | Request::GetPayment { .. }
-            | Request::VerifySerial { .. }
-            | Request::GetPolicy
-            | Request::ListRefundsDue { .. }
-            | Request::ListOrders(_)
-            | Request::ListPayments(_) => None,
-        }
-    }
-}
-
-/// Every write by its id, in the order of their calls: mostly one or two.
-pub type Groups<'a> = Map<NaturalId<'a>, SmallVec<[&'a Op; 2]>>;
-
-#[must_use]
-pub fn groups(ops: &[Op]) -> Groups<'_> {
-    let mut groups: Groups<'_> = Map::with_capacity_and_hasher(ops.len(), Default::default());
-    for op in ops {
-        if let Some(id) = NaturalId::of(&op.invoke.request) {
-            groups.entry(id).or_default().push(op);
-        }
-    }
-    groups
-}
+// Released paths.
+#[doc(hidden)]
+pub use crate::checks::case::{Groups, NaturalId, groups};
 
 fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
     let answers = group.iter().flat_map(|op| op.answers.iter().map(move |answer| (*op, answer)));
@@ -134,7 +83,7 @@ pub fn writes_were_sent(evidence: &Evidence) -> Finding {
 }
 
 fn same_id_finding() -> Finding {
-    Finding::new("V8", "same id and body, same answer; same id and other body, refused")
+    Finding::of(Invariant::Idempotence)
 }
 
 /// What was done once is answered so for ever, whatever has become of it since.
@@ -160,7 +109,7 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 
 #[must_use]
 pub fn one_effect_a_notice(case: &Case) -> Finding {
-    let mut finding = Finding::new("V17", "n deliveries of a payment notice have one effect, and 2xx only after commit");
+    let mut finding = Finding::of(Invariant::Notifications);
     for (_, group) in case.groups.iter().filter(|(id, _)| matches!(id, NaturalId::Payment(_))) {
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
             finding.checked += 1;

@@ -9,13 +9,13 @@
 use super::linearizability_search;
 use crate::checks::evidence::Command;
 use crate::checks::replay::differences::answer_difference;
-use crate::checks::{Case, Evidence, Finding, Replay};
+use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{Outcome, Place, ReadAnswer, Written};
 use crate::model::describe;
 use crate::util::hash::Map;
 
 pub(crate) fn finding() -> Finding {
-    Finding::new("V11", "linearizable: the log's order explains every answer")
+    Finding::of(Invariant::Linearizability)
 }
 
 /// Of the lot: each answer beside the command at its place. (Their order in real time is [`super::real_time_order`]'s.)
@@ -54,13 +54,6 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
         Outcome::Refused { place: Some(place), .. } => Some((*place, true)),
         _ => None,
     }
-}
-
-/// Replicas applied more than was exported: the tool stopped too early, the system did nothing wrong.
-pub(crate) fn log_is_short(evidence: &Evidence) -> bool {
-    let scanned = evidence.scans.values().map(|scan| scan.header.applied_index);
-    let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
-    evidence.log.hole.is_some() || scanned.chain(sampled).max().is_some_and(|applied| evidence.log.last_index() < applied)
 }
 
 /// One place, one call; and what stands there is what was asked and answered.

@@ -1,6 +1,5 @@
-//! Checks of what clients observed: idempotence, effects and linearizability (V8 to V12, V17, V21).
+//! Checks of what clients observed: idempotence, effects and linearizability (V8 to V12, V17).
 
-pub mod commit_progress;
 pub mod idempotence;
 pub mod linearizability;
 pub mod linearizability_search;
@@ -8,4 +7,7 @@ pub mod no_effect;
 pub mod real_time_order;
 pub mod sessions;
 pub mod unknowns;
-pub(super) mod watch_stream;
+
+// A released path.
+#[doc(hidden)]
+pub use super::case::commit_progress;

@@ -5,11 +5,10 @@
 //! caused it said *refused*, *not done* or *already there*, then one of them said so wrongly. And who refuses must say why, in
 //! the words of the protocol, and where: the ledger alone refuses a valid request, and it refuses at a place in the log.
 
-use super::commit_progress::Reach;
-use super::idempotence::NaturalId;
+use crate::checks::case::{NaturalId, Reach};
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
-use crate::checks::{Case, Finding};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{Invoke, Outcome, Place, Purpose, Request};
 use crate::model::describe;
 
@@ -18,7 +17,7 @@ const FORGED: &str = "FORGED";
 
 #[must_use]
 pub fn refused_had_no_effect(case: &Case) -> Finding {
-    let mut finding = Finding::new("V9", "refused and not done really had no effect");
+    let mut finding = Finding::of(Invariant::NoEffect);
     let evidence = case.evidence;
     if let Some(hole) = &evidence.log.hole {
         finding.unsure(hole.clone());

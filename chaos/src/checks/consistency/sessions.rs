@@ -1,15 +1,13 @@
 //! V10: an order moves only along the drawn arrows, and a session never reads backwards.
 
+use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::{Listed, Op, Page};
-use crate::checks::{Case, Finding};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{
     OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason, RefundSeen, Request,
     WriteAnswer, Written,
 };
 use crate::model::order_text;
-
-/// The op number of what a scan shows.
-const IN_A_SCAN: u64 = 0;
 
 /// An order's state at a place, as somebody saw it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +19,7 @@ struct Observed {
 }
 
 pub(crate) fn finding() -> Finding {
-    Finding::new("V10", "an order moves only along the drawn arrows; a session never reads backwards")
+    Finding::of(Invariant::Monotonicity)
 }
 
 /// Of the lot's orders. (What a session reads is [`super::real_time_order`]'s.)

@@ -3,9 +3,9 @@
 
 use crate::util::hash::{Map, Set};
 
-use super::idempotence::NaturalId;
+use crate::checks::case::NaturalId;
 use crate::checks::evidence::{Command, Op};
-use crate::checks::{Case, Finding};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
 use crate::util::stats::MS;
 
@@ -38,7 +38,7 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
 
 #[must_use]
 pub fn unknowns_become_known(case: &Case) -> Finding {
-    let mut finding = Finding::new("V12", "every unknown becomes known after the heal, by asking with its id");
+    let mut finding = Finding::of(Invariant::UnknownsResolve);
     let evidence = case.evidence;
     let Some(heal_ns) = evidence.phase_start(Phase::Heal) else {
         finding.unsure("the history has no heal mark");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::checks::evidence::{Evidence, ScanRecords};
-use crate::checks::{Case, Finding};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{OrderState, SeriesCode};
 use crate::model::{order_text, series_code, series_text};
 use crate::proto::admin::Series;
@@ -40,7 +40,7 @@ impl Accounts {
 }
 
 fn finding() -> Finding {
-    Finding::new("V4", "serial accounting: capacity = issued + voided + reserved + free, without a gap")
+    Finding::of(Invariant::SerialAccounting)
 }
 
 /// Of the lot's orders: what they hold, and whether it fits their state.

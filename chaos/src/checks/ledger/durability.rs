@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use crate::checks::evidence::{Op, Scan, ScanRecords};
-use crate::checks::{Case, Evidence, Finding, Replay};
+use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{OrderState, Outcome, PaymentOutcome, Place, Request, WriteAnswer, Written};
 use crate::model::{order_text, series_text};
 
 fn finding() -> Finding {
-    Finding::new("V1", "no acknowledged op is lost, on every replica")
+    Finding::of(Invariant::Durability)
 }
 
 /// Of the lot: what was acknowledged.

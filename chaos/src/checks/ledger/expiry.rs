@@ -7,8 +7,9 @@
 //! An order that never expires keeps its stamps from everybody else. So at the end none may wait whose time was over long before, by
 //! the ledger's time or by the tool's, while the cluster took writes.
 
+use crate::checks::case::NaturalId;
 use crate::checks::evidence::Scan;
-use crate::checks::{Case, Finding, NaturalId};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{OrderId, OrderSeen, OrderState, Phase};
 use crate::limits;
 use crate::model::{Answer, order_text};
@@ -17,7 +18,7 @@ use crate::util::stats::MS;
 
 #[must_use]
 pub fn orders_expire_in_time(case: &Case) -> Finding {
-    let mut finding = Finding::new("V18", "an order waits for its payment as long as it may, whatever a clock does");
+    let mut finding = Finding::of(Invariant::Expiry);
     if let Some(hole) = &case.evidence.log.hole {
         finding.unsure(hole.clone());
     }

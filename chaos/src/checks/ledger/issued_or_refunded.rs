@@ -1,16 +1,14 @@
 //! V5: every payment stands for issued stamps or is owed back, never both, in everything that was ever shown.
 
+use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
-use crate::checks::{Case, Evidence, Finding};
+use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{
     OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Read, ReadAnswer, RefundReason,
     RefundSeen, Request, WriteAnswer, Written,
 };
 use crate::model::order_text;
 use crate::util::hash::Map;
-
-/// The op number of a sighting in a scan.
-const IN_A_SCAN: u64 = 0;
 
 /// What was ever shown: of a payment its outcome and its refund, of an order the payment that was applied, that it was voided, and
 /// that a stamp of it is on a document; each with who saw it first.
@@ -166,7 +164,7 @@ impl<'a> Seen<'a> {
 }
 
 fn finding() -> Finding {
-    Finding::new("V5", "issued or refunded, never both, for ever")
+    Finding::of(Invariant::IssuedOrRefunded)
 }
 
 /// What says how much is refunded is there once.

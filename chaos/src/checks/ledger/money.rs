@@ -1,7 +1,7 @@
 //! V6: the sums of money say at every index that nothing was lost or made up.
 
 use crate::checks::evidence::ScanRecords;
-use crate::checks::{Case, Evidence, Finding, Replay};
+use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{LedgerTotals, OrderState, PaymentOutcome, wire};
 use crate::util::hash::Map;
 
@@ -24,7 +24,7 @@ impl Sums {
 
 #[must_use]
 pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Finding {
-    let mut finding = Finding::new("V6", "money: received = issued + held + refund due + refunded, at each log index");
+    let mut finding = Finding::of(Invariant::MoneyBalances);
     if let Some(hole) = &evidence.log.hole {
         finding.unsure(hole.clone());
     }

@@ -6,16 +6,15 @@ use std::cell::LazyCell;
 
 use smallvec::SmallVec;
 
-use crate::checks::consistency::idempotence::NaturalId;
+use crate::checks::case::NaturalId;
 use crate::checks::evidence::Op;
-use crate::checks::{Case, Finding};
+use crate::checks::{Case, Finding, Invariant};
 use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, Request, Text};
 use crate::util::hash::{Map, Set};
 
 #[must_use]
 pub fn provider_and_ledger_agree(case: &Case) -> Finding {
-    let mut finding =
-        Finding::new("V7", "the provider's books equal the ledger: charges are payments, pay-outs settled refunds");
+    let mut finding = Finding::of(Invariant::Reconciliation);
     let mut charges: Map<&PaymentName, &ProviderEvent> = case.lot.map();
     for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted) {
         if charges.insert(&event.payment, event).is_some() {

@@ -4,101 +4,16 @@
 
 use smallvec::SmallVec;
 
-use crate::checks::evidence::{Listed, Op, Page};
-use crate::checks::{Case, Finding};
-use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
+use crate::checks::case::IN_A_SCAN;
+use crate::checks::evidence::Op;
+use crate::checks::{Case, Finding, Invariant};
+use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SeriesCode, WriteAnswer};
 use crate::model::{order_text, series_text};
 use crate::util::hash::{Map, Set};
 
-/// The op number of a sighting in a scan.
-const IN_A_SCAN: u64 = 0;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Sighting {
-    series: SeriesCode,
-    first: u64,
-    quantity: u32,
-    order: OrderId,
-    op: u64,
-    /// Count and fold of the printed codes; `None` where none are shown: in scans, in lists, and of one verified code.
-    codes: Option<(u32, u64)>,
-    /// One number of a range, seen by verifying its code or on a document.
-    single: bool,
-}
-
-impl Sighting {
-    fn of(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
-        let SerialsSeen { series, first_number: first, quantity, codes } = *serials;
-        Self { series, first, quantity, order, op, codes: Some((codes.count, codes.fold)), single: false }
-    }
-
-    fn without_codes(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
-        Self { codes: None, ..Self::of(serials, order, op) }
-    }
-
-    fn of_one(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
-        Self { series, first, quantity: 1, order, op, codes: None, single: true }
-    }
-
-    fn end(&self) -> u64 {
-        self.first.saturating_add(u64::from(self.quantity))
-    }
-
-    fn ops(&self) -> Vec<u64> {
-        if self.op == IN_A_SCAN { vec![] } else { vec![self.op] }
-    }
-}
-
-/// In the order of series and number.
-pub(crate) fn sightings(case: &Case) -> Vec<Sighting> {
-    let mut found = Vec::new();
-    for op in &case.lot.ops {
-        for answer in &op.answers {
-            match (&op.invoke.request, &answer.outcome) {
-                (Request::RecordPayment { order, .. }, Outcome::Written(written)) => {
-                    if let WriteAnswer::Recorded { serials: Some(serials), .. } = &written.answer {
-                        found.push(Sighting::of(serials, *order, op.id()));
-                    }
-                }
-                (Request::StampDocument { order, .. }, Outcome::Written(written)) => {
-                    if let WriteAnswer::Stamped { series, number, .. } = &written.answer {
-                        found.push(Sighting::of_one(*series, *number, *order, op.id()));
-                    }
-                }
-                (_, Outcome::Read(read)) => match (&op.invoke.request, &read.answer) {
-                    (_, ReadAnswer::Order(seen)) => {
-                        found.extend(seen.serials.iter().map(|serials| Sighting::of(serials, seen.order, op.id())));
-                    }
-                    (
-                        Request::VerifySerial { code, .. },
-                        ReadAnswer::SerialIssued { order, .. }
-                        | ReadAnswer::SerialStamped { order, .. }
-                        | ReadAnswer::SerialVoided { order, .. },
-                    ) => {
-                        let stamp = case.codes.read(code);
-                        found.extend(stamp.map(|(series, number)| Sighting::of_one(series, number, *order, op.id())));
-                    }
-                    _ => {}
-                },
-                _ => {}
-            }
-        }
-    }
-    for Listed { op, shown, .. } in &case.lot.listed {
-        let Page::Order(seen) = shown else { continue };
-        found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, *op)));
-    }
-    for (_, _, records) in case.scans() {
-        for seen in records.orders.values() {
-            found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, IN_A_SCAN)));
-        }
-        for ((order, _), seen) in &records.stampings {
-            found.push(Sighting::of_one(seen.series, seen.number, *order, IN_A_SCAN));
-        }
-    }
-    found.sort_unstable();
-    found
-}
+// A released path.
+#[doc(hidden)]
+pub use crate::checks::case::Sighting;
 
 /// A range that an order was shown with, by whomever first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,7 +51,7 @@ fn claims_of(sightings: &[Sighting]) -> Vec<Claim> {
 }
 
 fn finding() -> Finding {
-    Finding::new("V2", "a serial belongs to one order, over every sighting")
+    Finding::of(Invariant::UniqueSerials)
 }
 
 /// Of all orders.
@@ -255,7 +170,7 @@ fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
 
 #[must_use]
 pub fn no_phantom_serial(case: &Case) -> Finding {
-    let mut finding = Finding::new("V3", "no phantom serial: known order, valid range, genuine code");
+    let mut finding = Finding::of(Invariant::NoPhantomSerials);
     let known = Known::of(case);
     let mut folded: Option<((SeriesCode, u64, u32), CodesSeen)> = None;
     let evidence = case.evidence;
@@ -375,7 +290,7 @@ mod tests {
     use super::*;
     use crate::checks::evidence::Evidence;
     use crate::checks::fixtures::{self, FIRST_NUMBER, KEY, QUANTITY, SERIES};
-    use crate::history::PaymentOutcome;
+    use crate::history::{PaymentOutcome, SerialsSeen};
     use crate::model::serial_code::SerialCodes;
 
     fn claim((first, end): (u64, u64), order: u8, op: u64) -> Claim {

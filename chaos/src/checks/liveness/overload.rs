@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::harness_lag::{share_on_time, tool_was_late};
 use super::shedding::payments_are_let_in;
 use crate::checks::evidence::{Asked, Known, Moment};
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{Phase, Purpose};
 use crate::limits;
 use crate::util::stats::MS;
@@ -40,7 +40,7 @@ pub struct Goodput {
 
 #[must_use]
 pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
-    let mut finding = Finding::new("V22", "under overload: goodput stays, and no payment is shed where orders are let in");
+    let mut finding = Finding::of(Invariant::Overload);
     let share = evidence.facts.bounds.goodput_share;
     payments_are_let_in(evidence, share.is_some(), &mut finding);
     if let Some(share) = share {

@@ -14,7 +14,7 @@ use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, window
 use super::{low_disks, write_stalls};
 use crate::checks::evidence::{Known, Moment};
 use crate::checks::replication::corruption::SIGKILL;
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{Bounds, FaultStage, ProcessStep, Purpose};
 use crate::scenario::{FaultKind, Hurt};
 use crate::util::stats::MS;
@@ -27,7 +27,7 @@ const WINDOW_WRITES_MIN: usize = 20;
 
 #[must_use]
 pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
-    let mut finding = Finding::new("V14", "writes succeed soon after a majority is healthy, and are quick again");
+    let mut finding = Finding::of(Invariant::Recovery);
     let bounds = &evidence.facts.bounds;
     let windows = windows(evidence);
     let arrivals_end_ns = arrivals_end(evidence);

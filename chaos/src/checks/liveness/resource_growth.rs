@@ -11,7 +11,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{Footprint, Phase};
 use crate::util::stats::{float, grouped, percentile};
 
@@ -69,7 +69,7 @@ impl fmt::Display for Growth {
 }
 
 fn finding() -> Finding {
-    Finding::new("V23", "what a node takes of the machine is bounded")
+    Finding::of(Invariant::BoundedResources)
 }
 
 /// `None`: the scenario does not ask.

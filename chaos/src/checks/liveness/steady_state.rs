@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery};
 use crate::checks::evidence::{Asked, Known, Moment};
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, Purpose};
 use crate::util::hash::Map;
 use crate::util::stats::MS;
@@ -21,7 +21,7 @@ const ASKED_MIN: usize = 50;
 
 #[must_use]
 pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
-    let mut finding = Finding::new("V15", "some time after the last fault, buyers are served as before the first");
+    let mut finding = Finding::of(Invariant::SteadyState);
     let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {
         // Nothing was broken.

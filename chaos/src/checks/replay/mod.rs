@@ -6,14 +6,15 @@ pub mod differences;
 pub(super) mod lists;
 pub(super) mod reads;
 pub(super) mod records;
+mod watch_stream;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use self::watch_stream::Watch;
 use super::Finding;
-use super::consistency::watch_stream::Watch;
 use crate::checks::evidence::reads::ReadAt;
 use crate::checks::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
@@ -44,10 +45,10 @@ pub struct Replay {
 }
 
 /// An entry of the log, executed. What follows from that is done on a thread of its own.
-pub(super) struct Executed {
-    pub(super) log_index: u64,
-    pub(super) term: u64,
-    pub(super) commands: Vec<(LoggedCommand, Reply)>,
+struct Executed {
+    log_index: u64,
+    term: u64,
+    commands: Vec<(LoggedCommand, Reply)>,
     expired: Vec<(OrderId, Expiry)>,
 }
 

@@ -9,7 +9,7 @@
 use std::ops::RangeInclusive;
 
 use super::raft;
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultKind, Hurt};
 use crate::util::stats::MS;
@@ -28,7 +28,7 @@ pub(crate) const SIGKILL: i32 = 9;
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 
 pub(crate) fn finding() -> Finding {
-    Finding::new("V19", "a damaged replica says so and ends; a lost one comes back as a new member")
+    Finding::of(Invariant::DiskFaults)
 }
 
 #[must_use]

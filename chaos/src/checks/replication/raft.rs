@@ -5,11 +5,11 @@
 use crate::util::hash::Map;
 
 use super::lost_disks::Losses;
-use crate::checks::{Case, Evidence, Finding};
+use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
 
 fn finding() -> Finding {
-    Finding::new("V16", "Raft: one leader a term, nothing goes back, indexes in order")
+    Finding::of(Invariant::RaftSafety)
 }
 
 #[must_use]

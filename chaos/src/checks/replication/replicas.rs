@@ -2,11 +2,11 @@
 
 use crate::util::hash::{Map, Set};
 
-use crate::checks::{Evidence, Finding};
+use crate::checks::{Evidence, Finding, Invariant};
 
 #[must_use]
 pub fn replicas_agree(evidence: &Evidence) -> Finding {
-    let mut finding = Finding::new("V13", "replicas have the same digest at the same index");
+    let mut finding = Finding::of(Invariant::ReplicasAgree);
     let reported = evidence.digests.iter().map(|(node, index, digest)| (*node, *index, &**digest));
     let sampled = evidence.statuses.iter().map(|sample| (sample.node, sample.applied_index, &*sample.digest));
     let scanned = evidence.scans.iter().map(|(node, scan)| (*node, scan.header.applied_index, scan.header.digest.as_str()));

@@ -1,11 +1,13 @@
 //! What the check of `idempotence` catches, and what it lets pass.
 
+use smallvec::SmallVec;
+
 use super::*;
 use crate::checks::evidence::Answered;
 use crate::checks::fixtures::{
     AMOUNT_IDR, ORDER, SERIES, call, judged, lot, name, pay, place, refused, serials, unknown, written,
 };
-use crate::history::{CodesSeen, PaymentOutcome, SerialsSeen};
+use crate::history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
 fn placed(log_index: u64) -> Outcome {
     written(log_index, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })

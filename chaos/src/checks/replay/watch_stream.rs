@@ -3,14 +3,14 @@
 
 use std::path::Path;
 
-use crate::checks::Finding;
-use crate::checks::replay::Executed;
+use super::Executed;
+use crate::checks::{Finding, Invariant};
 use crate::history::DelimitedReader;
 use crate::model::{Answer, Log, LoggedCommand, event_of, expired};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
 
 /// Follows what was told, beside the log.
-pub(crate) struct Watch {
+pub(super) struct Watch {
     told: Option<DelimitedReader<WatchLedgerResponse>>,
     next: Option<LedgerEntry>,
     finding: Finding,
@@ -19,8 +19,8 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    pub(crate) fn open(path: &Path) -> Self {
-        let finding = Finding::new("V21", "who watches is told every event of the log, once and in order");
+    pub(super) fn open(path: &Path) -> Self {
+        let finding = Finding::of(Invariant::WatchStream);
         let mut watch = Self { told: None, next: None, finding, unreadable: None };
         match DelimitedReader::open(path) {
             Ok(told) => watch.told = Some(told),
@@ -51,7 +51,7 @@ impl Watch {
     }
 
     /// Entries come in the order of the log.
-    pub(crate) fn entry(&mut self, executed: &Executed) {
+    pub(super) fn entry(&mut self, executed: &Executed) {
         let index = executed.log_index;
         let expected = events(executed);
         self.finding.checked += u64::from(!expected.is_empty());
@@ -71,11 +71,11 @@ impl Watch {
         self.finding.violated(&[], Some(index), || fault.into());
     }
 
-    pub(crate) fn finish(mut self, log: &Log) -> Finding {
+    pub(super) fn finish(mut self, log: &Log) -> Finding {
         // What lies beyond the log is not compared, but it must be there whole.
         while self.step().is_some() {}
         if let Some(cause) = self.unreadable {
-            let mut unknown = Finding::new(&self.finding.id, &self.finding.name);
+            let mut unknown = Finding::of(Invariant::WatchStream);
             unknown.unsure(cause);
             return unknown;
         }

@@ -1,0 +1,52 @@
+//! The input of a per-order check: one shard, with the indexes that several checks share.
+
+pub mod commit_progress;
+mod natural_id;
+mod sightings;
+
+pub use commit_progress::Reach;
+pub use natural_id::{Groups, NaturalId, groups};
+pub(super) use sightings::IN_A_SCAN;
+pub use sightings::Sighting;
+
+use crate::checks::evidence::{Evidence, Lot, Scan, ScanRecords};
+use crate::model::serial_code::SerialCodes;
+
+/// One shard, ready to be checked.
+pub struct Case<'a> {
+    pub evidence: &'a Evidence,
+    pub reach: &'a Reach,
+    /// Whether the exported log lacks entries that replicas applied.
+    pub log_is_short: bool,
+    pub codes: &'a SerialCodes,
+    pub lot: &'a Lot,
+    pub groups: Groups<'a>,
+    /// Every observation of a serial, sorted by series and number.
+    pub sightings: Vec<Sighting>,
+    /// Empty records, for a replica that holds nothing in this shard.
+    pub nothing: ScanRecords,
+}
+
+impl<'a> Case<'a> {
+    #[must_use]
+    pub fn new(evidence: &'a Evidence, reach: &'a Reach, log_is_short: bool, codes: &'a SerialCodes, lot: &'a Lot) -> Self {
+        let (groups, sightings) = (groups(&lot.ops), Vec::new());
+        let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, sightings, nothing: ScanRecords::default() };
+        case.sightings = sightings::sightings(&case);
+        case
+    }
+
+    /// The distinct final scans, each with its node and its records in this shard.
+    pub fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
+        let of = |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
+        self.evidence.distinct_scans().map(of)
+    }
+}
+
+/// Whether the exported log lacks entries that replicas applied. The tool then stopped exporting
+/// too early, which is not a failure of the system.
+pub(crate) fn log_is_short(evidence: &Evidence) -> bool {
+    let scanned = evidence.scans.values().map(|scan| scan.header.applied_index);
+    let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
+    evidence.log.hole.is_some() || scanned.chain(sampled).max().is_some_and(|applied| evidence.log.last_index() < applied)
+}

@@ -1,0 +1,98 @@
+//! Sightings: every observation of a serial with its order, in responses (including late ones),
+//! reads and scans.
+
+use super::Case;
+use crate::checks::evidence::{Listed, Page};
+use crate::history::{OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
+
+/// The op number that stands for a scan, which is not a call.
+pub(in crate::checks) const IN_A_SCAN: u64 = 0;
+
+/// One observation of a range of serials with its order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Sighting {
+    pub(in crate::checks) series: SeriesCode,
+    pub(in crate::checks) first: u64,
+    pub(in crate::checks) quantity: u32,
+    pub(in crate::checks) order: OrderId,
+    pub(in crate::checks) op: u64,
+    /// The count and folded hash of the printed codes. `None` if the source shows no codes: a scan,
+    /// a list or a single serial.
+    pub(in crate::checks) codes: Option<(u32, u64)>,
+    /// Whether this is one serial of a range, seen in a verification or on a document.
+    pub(in crate::checks) single: bool,
+}
+
+impl Sighting {
+    fn of(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
+        let SerialsSeen { series, first_number: first, quantity, codes } = *serials;
+        Self { series, first, quantity, order, op, codes: Some((codes.count, codes.fold)), single: false }
+    }
+
+    fn without_codes(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
+        Self { codes: None, ..Self::of(serials, order, op) }
+    }
+
+    pub(in crate::checks) fn of_one(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
+        Self { series, first, quantity: 1, order, op, codes: None, single: true }
+    }
+
+    pub(in crate::checks) fn end(&self) -> u64 {
+        self.first.saturating_add(u64::from(self.quantity))
+    }
+
+    pub(in crate::checks) fn ops(&self) -> Vec<u64> {
+        if self.op == IN_A_SCAN { vec![] } else { vec![self.op] }
+    }
+}
+
+/// Collects the shard's sightings, sorted by series and number.
+pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
+    let mut found = Vec::new();
+    for op in &case.lot.ops {
+        for answer in &op.answers {
+            match (&op.invoke.request, &answer.outcome) {
+                (Request::RecordPayment { order, .. }, Outcome::Written(written)) => {
+                    if let WriteAnswer::Recorded { serials: Some(serials), .. } = &written.answer {
+                        found.push(Sighting::of(serials, *order, op.id()));
+                    }
+                }
+                (Request::StampDocument { order, .. }, Outcome::Written(written)) => {
+                    if let WriteAnswer::Stamped { series, number, .. } = &written.answer {
+                        found.push(Sighting::of_one(*series, *number, *order, op.id()));
+                    }
+                }
+                (_, Outcome::Read(read)) => match (&op.invoke.request, &read.answer) {
+                    (_, ReadAnswer::Order(seen)) => {
+                        found.extend(seen.serials.iter().map(|serials| Sighting::of(serials, seen.order, op.id())));
+                    }
+                    (
+                        Request::VerifySerial { code, .. },
+                        ReadAnswer::SerialIssued { order, .. }
+                        | ReadAnswer::SerialStamped { order, .. }
+                        | ReadAnswer::SerialVoided { order, .. },
+                    ) => {
+                        let stamp = case.codes.read(code);
+                        found.extend(stamp.map(|(series, number)| Sighting::of_one(series, number, *order, op.id())));
+                    }
+                    _ => {}
+                },
+                _ => {}
+            }
+        }
+    }
+    for Listed { op, shown, .. } in &case.lot.listed {
+        let Page::Order(seen) = shown else { continue };
+        found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, *op)));
+    }
+    for (_, _, records) in case.scans() {
+        for seen in records.orders.values() {
+            found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, IN_A_SCAN)));
+        }
+        for ((order, _), seen) in &records.stampings {
+            found.push(Sighting::of_one(seen.series, seen.number, *order, IN_A_SCAN));
+        }
+    }
+    found.sort_unstable();
+    found
+}
