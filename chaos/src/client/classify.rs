@@ -1,8 +1,8 @@
-//! What an error says about its effect: the contract at the head of `issuance.proto`, read strictly.
+//! Classification of errors by their effect, following the contract in `issuance.proto` strictly.
 //!
-//! Refused and not done are claims of the system, which the judge holds it to. Everything that makes no such claim is
-//! unknown: a time-out, a broken connection, an error without `effect`. One thing is known without the system's word: if the
-//! connection was refused, the request was never sent.
+//! *Refused* and *not done* are claims by the system, which the checker verifies. Anything that
+//! makes no such claim is *unknown*: a timeout, a broken connection, or an error without `effect`.
+//! The one exception is a refused connection, which proves that the request was never sent.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -15,7 +15,7 @@ use tonic_types::StatusExt;
 use crate::history::{Outcome, Place, Read, ReadAnswer, wire};
 use crate::proto::v1::{CommandError, Effect};
 
-/// Of an unary call. `is_read`: an unknown id is then an answer, not a refusal.
+/// Classifies the error of a unary call. For a read, an unknown id is a result, not a refusal.
 #[must_use]
 pub fn outcome_of_status(status: &Status, is_read: bool) -> Outcome {
     let Some(info) = status.get_details_error_info() else {
@@ -35,7 +35,7 @@ fn number<T: FromStr>(metadata: &Metadata, key: &str) -> Option<T> {
     metadata.get(key).and_then(|text| text.parse().ok())
 }
 
-/// Of the reason and the metadata of an `ErrorInfo`, however it came.
+/// Classifies the reason and metadata of an `ErrorInfo`, from gRPC or a webhook.
 pub(super) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
     let place = number(metadata, "log_index")
         .map(|log_index| Place { log_index, offset: number(metadata, "offset").unwrap_or_default() });
@@ -59,7 +59,7 @@ fn outcome_without_info(status: &Status) -> Outcome {
     Outcome::Unknown { why: format!("{:?}: {}", status.code(), status.message()).into() }
 }
 
-/// The operating system refuses only while connecting: not a byte of the request has left.
+/// The kernel reports a refusal only while connecting, so no byte of the request was sent.
 pub(super) fn was_never_sent(error: &dyn Error) -> bool {
     let mut cause = error.source();
     while let Some(error) = cause {
@@ -71,7 +71,7 @@ pub(super) fn was_never_sent(error: &dyn Error) -> bool {
     false
 }
 
-/// Of one command of a batch.
+/// Classifies the error of one command in a batch.
 pub(super) fn outcome_of_command(error: &CommandError) -> Outcome {
     let receipt = error.receipt.unwrap_or_default();
     let place = receipt.position.map(wire::place);
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_known_only_if_it_says_so() {
+    fn outcome_is_known_only_if_error_states_effect() {
         let known = |outcome: Outcome| match outcome {
             Outcome::Refused { .. } => "refused",
             Outcome::NotDone { .. } => "not done",
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_input_is_refused_only_if_the_ledger_says_so() {
+    fn invalid_argument_is_refused_only_with_effect() {
         let mut details = ErrorDetails::with_bad_request_violation("quantity", "must be 1 to 10000");
         let status = |details: &ErrorDetails| Status::with_error_details(Code::InvalidArgument, "quantity", details.clone());
         assert!(matches!(outcome_of_status(&status(&details), false), Outcome::Unknown { .. }), "a library may say it too");
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_keeps_its_place_in_the_log() {
+    fn refusal_keeps_log_position() {
         let status = status(
             Code::ResourceExhausted,
             "STOCK_EXHAUSTED",
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refused_connection_was_never_sent() {
+    async fn refused_connection_is_not_done() {
         let channel = crate::client::channel("127.0.0.1:1", &Door::default());
         let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
         let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_breaks_leaves_the_call_unknown() {
+    async fn broken_connection_is_unknown() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(async move {

@@ -1,6 +1,6 @@
-//! Between the wire and the history: what was sent, and what was answered, word for word.
+//! Conversion between protobuf messages and history records.
 //!
-//! An answer that lacks a part it must have is no answer: its outcome is unknown, and says what was missing.
+//! A response that lacks a required field has an unknown outcome, whose reason names the call.
 
 use crate::history::{
     Consistency, Digest, OrderId, OrderList, OrderState, Outcome, PaymentList, PaymentName, PaymentState, Read, ReadAnswer,
@@ -16,7 +16,7 @@ pub(super) fn command(request: &Request) -> v1::Command {
         Request::CancelOrder { .. } => v1::command::Command::CancelOrder(cancel_order(request)),
         Request::VoidOrder { .. } => v1::command::Command::VoidOrder(void_order(request)),
         Request::StampDocument { .. } => v1::command::Command::StampDocument(stamp_document(request)),
-        other => unreachable!("no command of a batch: {other:?}"),
+        other => unreachable!("not a batch command: {other:?}"),
     };
     v1::Command { command: Some(command) }
 }
@@ -121,7 +121,7 @@ pub(super) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
     }
 }
 
-/// `None` of a part that must be there.
+/// Turns `None`, a response that lacks a required field, into an unknown outcome.
 pub(super) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
     outcome.unwrap_or_else(|| Outcome::Unknown { why: format!("{what} was answered without a part that it must have").into() })
 }
@@ -161,7 +161,7 @@ pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
 }
 
 pub(super) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
-    // A missing mark is kept as such: the judge knows which answers may lack it.
+    // A missing mark is recorded as missing: the checker knows which responses may lack it.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
     Outcome::Read(Read { read_index: mark.map(|mark| mark.read_index), ledger_time_ms, answer })
 }
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_without_its_receipt_is_unknown() {
+    fn response_without_receipt_is_unknown() {
         assert!(matches!(placed(v1::PlaceOrderResponse::default()), Outcome::Unknown { .. }));
         assert!(matches!(order_read(v1::GetOrderResponse::default()), Outcome::Unknown { .. }));
         let unspecified = v1::RecordPaymentResponse {

@@ -1,17 +1,19 @@
-//! The drill's own client: every call is in the history before it is sent and after it was answered.
+//! The drill's client, which records every call in the history before it is sent and after it ends.
 //!
-//! A call ends known or unknown, never "failed": `classify` reads the error contract, anything that does not say what
-//! happened is unknown. A call that is given up is still listened for ([`limits::LATE_ANSWER_MAX`]): what a late answer shows
-//! counts as a sighting. A call that is cut off, because its caller is sent away, is recorded as unknown too.
+//! A call's outcome is known or unknown, never "failed": `classify` applies the error contract, and
+//! anything that does not state its effect is unknown. After a timeout the client keeps listening
+//! for [`limits::LATE_ANSWER_MAX`], and a late response counts as an observation. A call whose
+//! caller is cancelled is recorded as unknown too.
 //!
-//! A connection takes so many calls at once. One more waits for a place here, where it can still be taken back, and has its whole
-//! deadline from when it leaves. In HTTP/2's own queue, which has no end, each call would leave when its caller has sent the next:
-//! a rush that has once been too much would keep itself going on repeats alone (Bronson et al., *Metastable failures in
-//! distributed systems*, 2021).
+//! Each connection has a concurrency limit. A further call waits for a slot here, where it can
+//! still be cancelled, and gets its whole deadline once it is sent. In the unbounded queue of
+//! HTTP/2, each call would leave only after its caller had sent the retry, and a brief overload
+//! would sustain itself on retries alone (Bronson et al., *Metastable failures in distributed
+//! systems*, 2021).
 //!
-//! Three ways to a node share these rules: one call at a time, `stream`, on which portals submit batches, and `webhook`, by which
-//! payment gateways tell of money. What the operators' port takes (`operators`) is called one at a time. Which requests are sent,
-//! and when again, is for [`crate::traffic`] to say.
+//! Three transports share these rules: unary calls, the `stream` on which portals submit batches,
+//! and the `webhook` through which gateways report payments. Calls to the admin port (`operators`)
+//! are unary. [`crate::traffic`] decides which requests to send, and when to retry.
 
 mod classify;
 mod convert;
@@ -41,11 +43,11 @@ use stream::Stream;
 use webhook::Webhook;
 pub use webhook::{Gateway, GatewaySecrets};
 
-/// Why a call was not done that found no place on its connection within its deadline.
+/// The *not done* reason of a call that got no slot on its connection within its deadline.
 const NEVER_LEFT: &str = "CONNECTION_FULL";
-/// Why a call was not done at whose address nobody listened.
+/// The *not done* reason of a call whose connection was refused.
 const NOBODY_LISTENS: &str = "CONNECTION_REFUSED";
-/// What a node that is cut off tells its callers, so that they go elsewhere (`issuance.proto`).
+/// The reason with which a partitioned node sends its callers elsewhere (`issuance.proto`).
 const NO_LEADER: &str = "NO_LEADER";
 
 /// One node's addresses, `host:port` each.
@@ -53,11 +55,11 @@ const NO_LEADER: &str = "NO_LEADER";
 pub struct NodeAddress {
     pub node: u16,
     pub client: String,
-    /// The operators' port.
+    /// The admin port.
     pub admin: String,
-    /// Where payment gateways post their notices.
+    /// The address to which payment gateways post their notifications.
     pub webhook: String,
-    /// From where all of them can be reached.
+    /// The dialer that reaches these addresses.
     pub door: Door,
 }
 
@@ -75,28 +77,31 @@ pub struct Call {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
-    /// One call; `deadline_on_wire`: the server is told how long we wait.
+    /// A unary call. With `deadline_on_wire`, the deadline is sent to the server.
     Unary { deadline_on_wire: bool },
     /// In a batch on a stream to that node. Writes only.
     Stream,
-    /// As that gateway's notice over HTTP. Payments only.
+    /// A webhook notification from that gateway. Payments only.
     Webhook(Gateway),
 }
 
-/// Makes a record that goes into the history with the call's own, from its op and its time; such as the provider's note of it.
+/// Builds an extra history record from a call's op and time, such as the provider's record of a
+/// notification.
 pub type Beside = Box<dyn FnOnce(OpId, u64) -> Record + Send>;
 
-/// What became of one call.
+/// The result of one call.
 #[derive(Debug, Clone)]
 pub enum Answer {
     /// It was sent as this op.
     Sent(OpId, Outcome),
-    /// It never left: that stream to the node is down or full. Nothing is in the history.
+    /// It was never sent, because the stream to the node is down or full. The history has no record
+    /// of it.
     NotSent,
 }
 
 impl Answer {
-    /// The node is down or cut off: it refused the connection, knows no leader, or has no stream. (One that is full looks the same.)
+    /// Whether the node is down or partitioned: it refused the connection, knows no leader, or has
+    /// no stream. A full stream looks the same.
     #[must_use]
     pub fn found_node_away(&self) -> bool {
         match self {
@@ -115,11 +120,11 @@ pub struct Client {
     aftermath: Arc<Aftermath>,
 }
 
-/// What calls leave behind that their callers no longer wait for.
+/// State for responses that no caller waits for any more.
 struct Aftermath {
-    /// Calls that were given up and are still listened for.
+    /// Timed-out calls that may still get a late response.
     late: Crowd,
-    /// Answers that break the protocol, and what is odd about each.
+    /// Descriptions of responses that violate the protocol.
     oddities: Mutex<Vec<String>>,
 }
 
@@ -135,15 +140,15 @@ impl Aftermath {
 struct NodeClient {
     node: u16,
     unary: Unary,
-    /// Portals tell of money on a stream of its own: in a batch with orders it is shed as they are, and behind them on one stream it
-    /// waits in their line.
+    /// Payments have their own stream. In a batch with orders they would be shed with them, and on
+    /// a shared stream they would queue behind them.
     payments: Stream,
     commands: Stream,
     webhook: Webhook,
     places: Places,
 }
 
-/// Matches the requests that go to the operators' port.
+/// Matches the requests that go to the admin port.
 macro_rules! of_operators {
     () => {
         Request::OpenSeries { .. }
@@ -156,7 +161,8 @@ macro_rules! of_operators {
     };
 }
 
-/// For calls that have left and are not answered, whether their callers still wait or not.
+/// The concurrency limit of each connection. A call holds its slot until the response, even if its
+/// caller no longer waits.
 struct Places {
     public: Arc<Semaphore>,
     gateways: Arc<Semaphore>,
@@ -171,7 +177,7 @@ impl Places {
         Self { public, gateways, operators, webhook: places(limits::NOTICES_AT_ONCE_MAX) }
     }
 
-    /// Of the connection that it is sent on.
+    /// The limit of the connection that carries this call.
     fn of(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
             (Way::Webhook(_), _) => &self.webhook,
@@ -188,18 +194,19 @@ impl NodeClient {
     }
 }
 
-/// Calls one by one, each to the port that takes it.
+/// Clients for unary calls, one for each connection.
 #[derive(Clone)]
 struct Unary {
     public: IssuanceServiceClient<Channel>,
-    /// Whoever tells of money is not the portal: a connection of its own, so that no payment waits behind a rush of orders in the tool.
+    /// Payments do not come from the portal. They have their own connection, so that none queues
+    /// behind a rush of orders in the tool.
     gateways: IssuanceServiceClient<Channel>,
     operators: AdminServiceClient<Channel>,
 }
 
 /// A channel that connects when it is first used, and again after a break.
 pub(crate) fn channel(address: &str, door: &Door) -> Channel {
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("addresses are made by the tool");
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("the tool creates valid addresses");
     endpoint.connect_with_connector_lazy(door.clone())
 }
 
@@ -241,12 +248,12 @@ impl Client {
         self.nodes.iter().map(|node| node.node)
     }
 
-    /// Waits until no call that was given up is listened for any more.
+    /// Waits until no timed-out call can still get a late response.
     pub async fn wait_silent(&self) {
         self.aftermath.late.wait_empty().await;
     }
 
-    /// Answers so far that break the protocol, such as a second one to the same batch.
+    /// The protocol violations so far, such as a second response to the same batch.
     #[must_use]
     pub fn oddities(&self) -> Vec<String> {
         self.aftermath.oddities.lock().clone()
@@ -261,8 +268,8 @@ impl Client {
         match call.way {
             Way::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Way::Unary { deadline_on_wire } => {
-                // tonic's channel gives up at the very deadline that it tells the node: the node's own words come in time only
-                // because it answers a little earlier.
+                // tonic's channel times out at exactly the deadline that it sends. The node's own
+                // error arrives in time only because the node responds a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
                 let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline).boxed();
                 self.send_alone(node, call, answer, self.attempt_deadline, beside).await
@@ -274,7 +281,8 @@ impl Client {
         }
     }
 
-    /// `answer` sends when it is first polled. It is boxed, for it is large, and each caller up to the buyer would have room for it.
+    /// `answer` sends the request when it is first polled. It is boxed because it is large, and
+    /// would otherwise enlarge every caller's future up to the buyer's.
     async fn send_alone(
         &self,
         node: &NodeClient,
@@ -294,13 +302,13 @@ impl Client {
         Ok(Answer::Sent(op, outcome))
     }
 
-    /// After the `deadline` it is unknown, and listened for.
+    /// After the `deadline` the outcome is unknown, and a task listens for a late response.
     async fn wait_for(&self, op: OpId, mut answer: BoxFuture<'static, Outcome>, deadline: Duration) -> Outcome {
         if let Ok(outcome) = tokio::time::timeout(deadline, &mut answer).await {
             return outcome;
         }
         let recorder = self.recorder.clone();
-        // Beyond so many, late answers are not worth a task each.
+        // Above the limit, late responses are not worth a task each.
         let _is_listened_for = self.aftermath.late.admit(async move {
             if let Ok(outcome) = tokio::time::timeout(limits::LATE_ANSWER_MAX, answer).await {
                 let late = Record::LateReturn(Return { op, at_ns: recorder.now_ns(), outcome });
@@ -312,7 +320,7 @@ impl Client {
     }
 }
 
-/// Each call that was sent gets an outcome, also if its caller does not stay.
+/// Ensures that each recorded call gets an outcome, even if its caller is cancelled.
 struct SentCall<'a> {
     op: OpId,
     recorder: &'a Recorder,
@@ -351,7 +359,7 @@ fn record_invoke(recorder: &Recorder, op: OpId, call: &Call, batch: u64, beside:
     beside.map_or(Ok(()), |beside| recorder.record(beside(op, at_ns)))
 }
 
-/// Sends a message by one method of a client; `$outcome` reads the answer.
+/// Sends a message with one method of a client. `$outcome` converts the response.
 macro_rules! call {
     ($client:expr, $method:ident, $message:expr, $is_read:expr, $deadline:expr, $outcome:path) => {{
         let mut message = tonic::Request::new($message);
@@ -407,7 +415,7 @@ mod tests {
     use crate::traffic::tests::a_market;
 
     #[tokio::test]
-    async fn a_portal_sends_no_payment_together_with_orders() {
+    async fn payments_and_orders_use_separate_streams() {
         let (market, _history) = a_market(&[1], |_| {});
         let node = &market.client.nodes[0];
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
@@ -417,8 +425,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_call_never_leaves_while_those_that_were_given_up_fill_its_connection() {
-        // Accepts connections and never answers.
+    async fn call_is_not_sent_while_timed_out_calls_fill_connection() {
+        // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let (market, _history) = a_market(&[silent.local_addr().unwrap().port()], |clients| {
             (clients.attempt_deadline, clients.connection_calls_max) = (crate::scenario::Span::from_millis(5), 1);

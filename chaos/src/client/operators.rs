@@ -1,4 +1,4 @@
-//! Calls that the operators' port takes: series, the policy, refunds, lists.
+//! Calls to the admin port: series, the policy, refunds and lists.
 
 use std::time::Duration;
 
@@ -47,7 +47,7 @@ pub(super) async fn call_operators(
         Request::ListPayments(list) => {
             call!(client, list_payments, convert::list_payments(*list), is_read, deadline, payments_listed)
         }
-        other => unreachable!("the public port takes {other:?}"),
+        other => unreachable!("not an admin request: {other:?}"),
     }
 }
 

@@ -1,8 +1,8 @@
-//! A portal's stream to a node: many buyers' commands, in batches, without waiting for one another.
+//! A portal's stream to a node, which pipelines batches of many buyers' commands.
 //!
-//! One task owns the stream and everything that was sent on it, so that each command gets exactly one outcome: its answer, or
-//! unknown when the answer is late or the stream breaks. A command that found the stream down was not sent, and is not in the
-//! history.
+//! One task owns the stream and everything sent on it, so each command gets exactly one outcome:
+//! its response, or unknown if the response is late or the stream breaks. A command that finds the
+//! stream down is not sent, and is not in the history.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -20,9 +20,9 @@ use crate::limits;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{CommandResult, SubmitBatchRequest, SubmitBatchResponse, command_result};
 
-/// Batches on their way to the server.
+/// Batches queued for the server.
 const OUTBOUND_BATCHES_MAX: usize = 256;
-/// To one node.
+/// Streams to one node.
 const STREAMS_MAX: u64 = 2;
 
 struct Item {
@@ -42,7 +42,7 @@ pub(super) struct Stream {
 }
 
 impl Stream {
-    /// `nth`: of the streams to this node, from 0.
+    /// `nth` numbers the streams to this node, from 0.
     pub(super) fn open(
         address: &NodeAddress,
         nth: u64,
@@ -69,7 +69,8 @@ impl Stream {
     }
 }
 
-/// Keeps a stream open while the drill runs; ends when the history is closed or nobody can submit any more.
+/// Keeps a stream open during the drill. Returns when the history is closed or all submitters are
+/// gone.
 async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiver<Item>, mut sender: Sender) {
     loop {
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
@@ -87,12 +88,13 @@ async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiv
     }
 }
 
-/// While the stream is down: whoever comes is told at once. False when nobody can come any more.
+/// Rejects submissions at once while the stream is down. Returns false when all submitters are
+/// gone.
 async fn turn_away(items: &mut mpsc::Receiver<Item>) -> bool {
     let until = Instant::now() + limits::STREAM_REOPEN_PAUSE;
     loop {
         match tokio::time::timeout_at(until, items.recv()).await {
-            // A caller that is gone needs no answer.
+            // The caller may be gone.
             Ok(Some(item)) => drop(item.answer.send(Ok(Answer::NotSent))),
             Ok(None) => return false,
             Err(_) => return true,
@@ -154,12 +156,12 @@ struct Sender {
     attempt_deadline: Duration,
     aftermath: Arc<Aftermath>,
     node: u16,
-    /// Starts at a number of its own for each stream: batch numbers are unique in a run.
+    /// Each stream has its own range, so that batch numbers are unique in a run.
     next_batch: u64,
 }
 
 impl Sender {
-    /// False if the stream is gone: nothing was sent.
+    /// Returns false, having sent nothing, if the stream is closed.
     fn send(
         &mut self,
         items: Vec<Item>,
@@ -205,14 +207,15 @@ impl Sender {
     }
 }
 
-/// What was sent on this stream.
+/// The batches sent on this stream.
 #[derive(Default)]
 struct Sent {
-    /// Neither answered nor given up.
+    /// Batches in flight.
     waiting: BTreeMap<u64, Vec<Waiting>>,
     /// In the order of sending, which is that of the deadlines.
     deadlines: VecDeque<(Instant, u64)>,
-    /// Answered or given up within [`limits::LATE_ANSWER_MAX`]: what comes now is a sighting.
+    /// Batches that were answered or timed out within the last [`limits::LATE_ANSWER_MAX`]. A
+    /// response to one counts as an observation.
     settled: BTreeMap<u64, Settled>,
     /// When to forget the settled ones, in that order.
     forget: VecDeque<(Instant, u64)>,
@@ -221,7 +224,7 @@ struct Sent {
 struct Settled {
     ops: Vec<OpId>,
     is_answered: bool,
-    /// While a late answer is still expected.
+    /// Held while a late response is still expected.
     listened_for: Option<OwnedSemaphorePermit>,
 }
 
@@ -250,7 +253,7 @@ impl Sent {
             self.settle(batch, Settled { ops, is_answered: true, listened_for: None });
         } else if let Some(settled) = self.settled.get_mut(&batch) {
             if settled.is_answered {
-                sender.note_oddity(&format!("batch {batch} was answered twice"));
+                sender.note_oddity(&format!("batch {batch} got two responses"));
             }
             settled.is_answered = true;
             drop(settled.listened_for.take());
@@ -258,12 +261,12 @@ impl Sent {
                 sender.record_late(*op, result)?;
             }
         } else {
-            sender.note_oddity(&format!("an answer came to batch {batch}, which was not sent, or given up long ago"));
+            sender.note_oddity(&format!("response to batch {batch}, which was never sent or timed out long ago"));
             return Ok(());
         }
         match results.count() {
             0 => {}
-            more => sender.note_oddity(&format!("batch {batch} was answered with {more} results more than it has commands")),
+            more => sender.note_oddity(&format!("batch {batch} got {more} more results than it has commands")),
         }
         Ok(())
     }
@@ -362,7 +365,7 @@ mod tests {
             self.sender.aftermath.oddities.lock().clone()
         }
 
-        /// How many answers and how many late answers were recorded.
+        /// The numbers of recorded responses and late responses.
         fn answers(self) -> (usize, usize) {
             let Self { sender, writer, folder, outbound, sent, .. } = self;
             drop((sender, outbound, sent));
@@ -375,28 +378,28 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_second_answer_to_a_batch_is_a_sighting_and_an_oddity() {
+    async fn second_response_is_recorded_and_violates_protocol() {
         let mut fixture = one_batch_sent(Duration::from_secs(1));
         fixture.answer(fixture.batch, 2);
         assert!(fixture.oddities().is_empty());
         fixture.answer(fixture.batch, 2);
-        assert_eq!(fixture.oddities(), ["node 2: batch 1 was answered twice"]);
+        assert_eq!(fixture.oddities(), ["node 2: batch 1 got two responses"]);
         assert_eq!(fixture.answers(), (2, 2));
     }
 
     #[tokio::test]
-    async fn results_beyond_the_commands_and_unknown_batches_are_oddities() {
+    async fn extra_results_and_unknown_batches_violate_protocol() {
         let mut fixture = one_batch_sent(Duration::from_secs(1));
         fixture.answer(fixture.batch, 3);
         fixture.answer(77, 1);
-        let expected = ["1 results more than it has commands", "an answer came to batch 77"];
+        let expected = ["1 more results than it has commands", "response to batch 77"];
         let oddities = fixture.oddities();
         assert!(oddities.iter().zip(expected).all(|(oddity, part)| oddity.contains(part)), "{oddities:?}");
         assert_eq!(oddities.len(), 2);
     }
 
     #[tokio::test]
-    async fn a_batch_that_is_given_up_is_listened_for_and_then_forgotten() {
+    async fn timed_out_batch_is_tracked_then_forgotten() {
         let mut fixture = one_batch_sent(Duration::from_millis(100));
         let overdue = fixture.sent.next_deadline().unwrap();
         fixture.sent.give_up_overdue(overdue, &fixture.sender).unwrap();
@@ -409,7 +412,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_late_answer_is_a_sighting_and_no_oddity() {
+    async fn late_response_is_recorded_without_violation() {
         let mut fixture = one_batch_sent(Duration::ZERO);
         fixture.sent.give_up_overdue(Instant::now(), &fixture.sender).unwrap();
         fixture.answer(fixture.batch, 2);

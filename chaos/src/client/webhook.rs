@@ -1,8 +1,8 @@
-//! Notices as payment gateways post them, and what a node answers.
+//! Webhook notifications as payment gateways post them, and classification of the responses.
 //!
-//! Of a payment that was recorded the answer tells the place in the log, and of what was refused or not done the reason, as gRPC
-//! does: the judge holds both to it. A real gateway looks at the status alone, so a 2xx that tells no place is kept as a promise
-//! without one.
+//! As with gRPC, a response carries the log position of a recorded payment, or the reason why it
+//! was refused or not done. The checker verifies both. A real gateway looks only at the status, so
+//! a 2xx without a position is recorded as an acknowledgement without one.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -23,21 +23,21 @@ use crate::limits;
 use crate::model::order_text;
 use crate::proto::v1;
 
-/// What the gateways share with the nodes.
+/// The secrets that the gateways share with the nodes.
 #[derive(Debug, Clone)]
 pub struct GatewaySecrets {
     pub midtrans_server_key: String,
     pub xendit_callback_token: String,
 }
 
-/// Of the drill's merchant accounts. They guard nothing: its cluster sells nothing.
+/// The drill's merchant accounts. These secrets protect nothing, because the cluster sells nothing.
 impl Default for GatewaySecrets {
     fn default() -> Self {
         Self { midtrans_server_key: "drill-server-key".into(), xendit_callback_token: "drill-callback-token".into() }
     }
 }
 
-/// What a forger proves himself with.
+/// The wrong secret that forged notifications use.
 const GUESSED: &str = "guessed";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub enum Gateway {
 }
 
 impl Gateway {
-    /// In the path, and of the payments in the ledger.
+    /// The name in the URL path and in the ledger's payments.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -57,7 +57,7 @@ impl Gateway {
     }
 }
 
-/// Of one node.
+/// The webhook client of one node.
 #[derive(Clone)]
 pub(super) struct Webhook {
     address: String,
@@ -67,7 +67,7 @@ pub(super) struct Webhook {
 
 impl Webhook {
     pub(super) fn new(address: &str, door: &Door, secrets: &Arc<GatewaySecrets>) -> Self {
-        // A notice is one call of the history: it is not sent again behind our back.
+        // Each notification is one call in the history, so the HTTP client must not retry it.
         let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(door.clone());
         let secrets = Arc::clone(secrets);
         Self { address: address.to_owned(), secrets, http }
@@ -84,7 +84,7 @@ impl Webhook {
         let status = answer.status();
         match Limited::new(answer.into_body(), limits::WEBHOOK_ANSWER_BYTES_MAX).collect().await {
             Ok(body) => outcome(status, &body.to_bytes()),
-            // The node died under it: the gateway has no answer.
+            // The node died during the response, so the gateway has none.
             Err(error) => unknown(&error),
         }
     }
@@ -108,11 +108,11 @@ impl Webhook {
             .header("content-type", "application/json")
             .header("x-callback-token", token)
             .body(Full::new(Bytes::from(body)))
-            .expect("addresses are made by the tool")
+            .expect("the tool creates valid addresses")
     }
 }
 
-/// Midtrans calls the payment by the merchant's order id, which begins with ours.
+/// Midtrans identifies a payment by the merchant's order id, which begins with the ledger's.
 fn midtrans_body(order_id: &str, amount_idr: i64, server_key: &str) -> String {
     let (status_code, gross_amount) = ("200", format!("{amount_idr}.00"));
     let digest = Sha512::digest(format!("{order_id}{status_code}{gross_amount}{server_key}"));
@@ -125,7 +125,7 @@ fn midtrans_body(order_id: &str, amount_idr: i64, server_key: &str) -> String {
     .to_string()
 }
 
-/// An invoice is told as paid, and once more as settled.
+/// Xendit reports an invoice as paid, and again as settled.
 fn xendit_body(id: &str, order: &str, amount_idr: i64, purpose: Purpose) -> String {
     let status = if purpose == Purpose::Duplicate { "SETTLED" } else { "PAID" };
     json!({
@@ -172,7 +172,7 @@ fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
         return outcome_of_info(&error.reason, &error.metadata);
     }
     if status.is_client_error() {
-        // What a gateway is told so, it does not send again.
+        // A gateway does not retry after a 4xx.
         let reason = if body.outcome.is_empty() { status.as_str().to_owned() } else { body.outcome.to_uppercase() };
         return Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 };
     }
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_2xx_is_a_promise_also_if_it_does_not_say_where_the_money_is() {
+    fn success_is_acknowledgement_even_without_position() {
         let whole = r#"{"outcome":"refund_due","payment":{"outcome":"PAYMENT_OUTCOME_REFUND_DUE_WRONG_AMOUNT",
             "log_index":7,"offset":1,"replayed":true,"term":3}}"#;
         let Outcome::Written(written) = told(200, whole) else { panic!("it is recorded") };
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_2xx_is_known_only_if_it_says_so() {
+    fn error_is_known_only_if_it_states_effect() {
         let retry = r#"{"error":{"reason":"NO_LEADER","domain":"stampede","metadata":{"effect":"retry"}}}"#;
         assert!(matches!(told(503, retry), Outcome::NotDone { .. }));
         assert!(matches!(told(503, &retry.replace("retry", "unknown")), Outcome::Unknown { .. }));

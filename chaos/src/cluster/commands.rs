@@ -1,8 +1,8 @@
-//! A node's process in the hands of commands that its operator wrote down ([`super::ClusterFile`]): it runs on another machine, in a container, under
-//! a supervisor, and the tool sees of it what the node itself answers.
+//! Control of an external node's process through the commands of a [`super::ClusterFile`].
 //!
-//! What takes a command back is in the undo journal before the command is begun. A command that fails may have had its effect: what
-//! takes it back stays there, and is done at the end.
+//! The node may run on another machine, in a container or under a supervisor, so the tool sees only
+//! its responses. The undo command is journalled before a command starts. A failed command may
+//! still have had its effect, so its undo command stays in the journal and runs at the end.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -20,10 +20,10 @@ use super::process_state::{Exit, Life};
 use crate::host::undo::{Journal, Recall, Undo};
 use crate::limits;
 
-/// Between two looks whether a killed node still answers.
+/// How often to check whether a killed node still responds.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
-/// Runs command lines, one after the other or at once. What they print is in one file of the run's folder.
+/// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
 #[derive(Clone)]
 pub(super) struct Runner {
     pub(super) printed: PathBuf,
@@ -31,13 +31,14 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    /// Until it ends, no longer than [`limits::COMMAND_DEADLINE`]. (What it leaves running may go on to print.)
+    /// Runs a command for at most [`limits::COMMAND_DEADLINE`]. Processes that it leaves running
+    /// may keep writing to the file.
     ///
     /// # Errors
-    /// It cannot be started, does not end in time, or ends with another code than 0.
+    /// The command cannot be started, times out, or exits with a code other than 0.
     pub(super) async fn run(&self, line: &[String]) -> anyhow::Result<()> {
-        let told = line.join(" ");
-        let [program, arguments @ ..] = line else { bail!("an empty command") };
+        let shown = line.join(" ");
+        let [program, arguments @ ..] = line else { bail!("the command is empty") };
         let printed = File::options().create(true).append(true).open(&self.printed).context("opening commands.log")?;
         let mut child = Command::new(program)
             .args(arguments)
@@ -48,23 +49,23 @@ impl Runner {
             .process_group(0)
             .kill_on_drop(true)
             .spawn()
-            .with_context(|| format!("starting the command `{told}`"))?;
+            .with_context(|| format!("starting the command `{shown}`"))?;
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
         let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.printed.display());
-        let status = ended.with_context(|| format!("the command `{told}` did not end within {limit_s} s: see {log}"))??;
-        ensure!(status.success(), "the command `{told}` ended with {status}: see {log}");
+        let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: see {log}"))??;
+        ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}");
         Ok(())
     }
 
     /// # Errors
-    /// As of [`Self::run`], or `recall` cannot be written down.
+    /// As [`Self::run`], or the undo journal cannot be written.
     pub(super) async fn run_to_be_recalled(&self, line: &[String], recall: &Recall) -> anyhow::Result<()> {
         self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")?;
         self.run(line).await
     }
 
     /// # Errors
-    /// As of [`Self::run`], or it cannot be written down.
+    /// As [`Self::run`], or the undo journal cannot be written.
     pub(super) async fn recall(&self, recall: &Recall) -> anyhow::Result<()> {
         self.run(&recall.command).await?;
         self.is_recalled(recall)
@@ -75,12 +76,12 @@ impl Runner {
     }
 }
 
-/// Of one node. A pair that is missing is one that no fault of the scenario takes.
+/// The commands of one node. A pair is missing only if the scenario does not need it.
 pub(super) struct Commands {
     runner: Runner,
-    /// `kill`, and `start` to take it back.
+    /// `kill`, and `start` to undo it.
     kill: Option<Taken>,
-    /// `pause`, and `resume`.
+    /// `pause`, and `resume` to undo it.
     pause: Option<Taken>,
     /// It was paused and not resumed.
     is_paused: AtomicBool,
@@ -97,7 +98,8 @@ impl Commands {
         life.has_begun(0)
     }
 
-    /// It counts as ended from when nobody answers any more, or another process does.
+    /// The process counts as exited once the node stops responding, or a different process
+    /// responds.
     pub(super) async fn kill(&self, life: &Life) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
@@ -109,7 +111,7 @@ impl Commands {
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
-            // Its pause went with its process.
+            // The kill has ended the pause too.
             self.runner.is_recalled(resume)?;
         }
         tokio::spawn(wait_for_end(life.clone(), begun));
@@ -140,16 +142,16 @@ impl Commands {
     }
 }
 
-/// `begun`: when its kill began. A supervisor may have started it again since.
+/// `begun` is when the kill began. A supervisor may have restarted the node since.
 async fn wait_for_end(life: Life, begun: Instant) {
-    let mut silent_looks = 0;
-    while silent_looks < limits::SILENT_LOOKS {
+    let mut missed_polls = 0;
+    while missed_polls < limits::SILENT_LOOKS {
         let status = ask_status(life.admin()).await;
         let is_another = |uptime_ms| u128::from(uptime_ms) < begun.elapsed().as_millis();
         match status {
             Some(status) if is_another(status.uptime_ms) => break,
-            Some(_) => silent_looks = 0,
-            None => silent_looks += 1,
+            Some(_) => missed_polls = 0,
+            None => missed_polls += 1,
         }
         sleep(LOOK_PAUSE).await;
     }
@@ -166,7 +168,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_takes_a_command_back_is_written_down_before_it_and_stays_if_it_fails() {
+    async fn undo_is_journalled_first_and_survives_failed_command() {
         let folder = tempfile::tempdir().unwrap();
         let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
         let runner = Runner { printed: printed.clone(), journal };
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_command_whose_start_leaves_a_process_behind_ends_by_itself() {
+    async fn command_returns_despite_background_process() {
         let folder = tempfile::tempdir().unwrap();
         let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
         let runner = Runner { printed, journal };

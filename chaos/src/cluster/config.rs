@@ -1,4 +1,4 @@
-//! The configuration files of the nodes, as an operator would write them.
+//! Generation of the nodes' configuration files and secrets.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -12,16 +12,17 @@ use crate::host::network::Door;
 use crate::limits;
 use crate::scenario::merge;
 
-/// Within a node's own directory, or on its own disk.
+/// Relative to the node's directory, or to its own disk.
 pub(super) const DATA_DIRECTORY: &str = "data";
 
-/// At the end all are stopped, and the last leader finds nobody to hand over to: it need not try for long.
+/// All nodes stop together at the end, so the last leader has no successor and need not wait long
+/// for one.
 const SHUTDOWN_TIMEOUT: &str = "3s";
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Member {
     pub(super) id: u16,
-    /// Where it listens for its peers; for all others, on the loopback.
+    /// The address of the peer listener. All other listeners are on loopback.
     pub(super) host: Ipv4Addr,
     pub(super) ports: Ports,
 }
@@ -46,12 +47,13 @@ pub(super) fn loopback(port: u16) -> String {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port)).to_string()
 }
 
-/// 64 hexadecimal digits from the seed: no secret, this cluster sells nothing.
+/// Derives 64 hexadecimal digits from the seed. The key is not secret, because this cluster sells
+/// nothing.
 pub(super) fn serial_key(seed: u64) -> String {
     blake3::hash(format!("stampede drill {seed}").as_bytes()).to_hex().to_string()
 }
 
-/// Files with what nodes keep secret, the same for all.
+/// The secret files, which all nodes share.
 #[derive(Debug, Clone)]
 pub(super) struct SecretFiles {
     serial_key: PathBuf,
@@ -64,7 +66,7 @@ impl SecretFiles {
         let write = |name: &str, secret: &str| {
             let path = folder.join(name);
             std::fs::write(&path, format!("{secret}\n")).with_context(|| format!("writing {}", path.display()))?;
-            path.canonicalize().with_context(|| format!("finding {}", path.display()))
+            path.canonicalize().with_context(|| format!("resolving {}", path.display()))
         };
         let gateways = GatewaySecrets::default();
         Ok(Self {
@@ -75,7 +77,8 @@ impl SecretFiles {
     }
 }
 
-/// `overrides` win key by key. `dial`: where this node calls that one, if not at its own address. `data`: its data directory.
+/// Renders a node's configuration. `overrides` win key by key. `dial` returns the address at which
+/// this node calls a peer, if that differs from the peer's own. `data` is the data directory.
 pub(super) fn node_file(
     member: &Member,
     members: &[Member],
@@ -84,7 +87,7 @@ pub(super) fn node_file(
     secrets: &SecretFiles,
     overrides: &Table,
 ) -> anyhow::Result<String> {
-    let text = |path: &Path| path.to_str().map(str::to_owned).with_context(|| format!("{} is no UTF-8", path.display()));
+    let text = |path: &Path| path.to_str().map(str::to_owned).with_context(|| format!("{} is not valid UTF-8", path.display()));
     let mut file = Table::new();
     let mut section = |name: &str, keys: &[(&str, Value)]| {
         let table: Table = keys.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
@@ -112,7 +115,8 @@ pub(super) fn node_file(
             ("webhook", loopback(ports.webhook).into()),
         ],
     );
-    // It listens beyond loopback only if it is told to; in its own network nobody but its peers can reach it.
+    // A node listens beyond loopback only with `insecure`. In its own namespace, only its peers can
+    // reach it.
     section("security", &[("insecure", (!member.host.is_loopback()).into())]);
     section("serials", &[("key_file", text(&secrets.serial_key)?.into())]);
     section(
@@ -126,7 +130,8 @@ pub(super) fn node_file(
     toml::to_string_pretty(&file).context("writing a node's configuration")
 }
 
-/// It does not say any more who the node is: its data directory knows, or whoever admits it.
+/// Removes `node.id`. The id then comes from the data directory, or from the leader that admits the
+/// node.
 pub(super) fn without_id(file: &str) -> anyhow::Result<String> {
     let mut file: Table = toml::from_str(file).context("reading a node's configuration")?;
     if let Some(node) = file.get_mut("node").and_then(Value::as_table_mut) {
@@ -150,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_listens_for_its_peers_alone_in_a_network_of_its_own() {
+    fn only_peer_listener_uses_namespace_address() {
         let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
         let members = [1, 2].map(|id: u8| Member { id: id.into(), host: Ipv4Addr::new(10, 77, 0, id), ports });
         let folder = tempfile::tempdir().unwrap();
@@ -160,11 +165,11 @@ mod tests {
         assert_eq!(file["listen"]["peer"].as_str(), Some("10.77.0.1:2"));
         assert_eq!(file["listen"]["admin"].as_str(), Some("127.0.0.1:3"));
         assert_eq!(file["cluster"]["members"][1]["peer"].as_str(), Some("10.77.0.2:2"));
-        assert_eq!(file["security"]["insecure"].as_bool(), Some(true), "the node asks to be told");
+        assert_eq!(file["security"]["insecure"].as_bool(), Some(true), "needed beyond loopback");
     }
 
     #[test]
-    fn a_scenario_overrides_single_keys_of_a_nodes_file() {
+    fn scenario_overrides_single_keys() {
         let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
         let members = [Member { id: 1, host: Ipv4Addr::LOCALHOST, ports }];
         let overrides: Table = toml::from_str("raft.snapshot_after_entries = 500\nnode.worker_threads = 1").unwrap();
@@ -180,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_joins_anew_is_told_who_it_is_and_knows_all_else() {
+    fn without_id_removes_only_node_id() {
         let file = "[node]\nid = 3\ndata_dir = \"/d\"\n\n[[cluster.members]]\nid = 3\n";
         let left: Table = toml::from_str(&without_id(file).unwrap()).unwrap();
         assert_eq!((left["node"].get("id"), left["node"]["data_dir"].as_str()), (None, Some("/d")));

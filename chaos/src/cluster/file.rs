@@ -1,9 +1,11 @@
-//! The file that tells of a cluster that runs already: where its nodes are, which secrets they have, and by which commands they are
-//! killed, paused and cut off. `clusters/` has examples.
+//! The cluster file, which describes an external cluster: its addresses, its secrets, and the
+//! commands that kill, pause and partition its nodes. See `docs/drills/external-cluster.md`, and
+//! the examples in `clusters/`.
 //!
-//! A command is a list of strings, and no shell reads it unless it says so. `{id}` and each of a node's `variables` stand for its own;
-//! in `cut` and `heal`, `{from}` and `{to}` are ids and `{from.NAME}` and `{to.NAME}` variables of who sends and who receives. `{{` and
-//! `}}` are braces.
+//! A command is a list of strings, run without a shell. `{id}` and the names of a node's
+//! `variables` are placeholders. In `cut` and `heal`, `{from}` and `{to}` are the ids of the sender
+//! and the receiver, and `{from.NAME}` and `{to.NAME}` their variables. `{{` and `}}` are literal
+//! braces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -18,14 +20,14 @@ use crate::host::undo::{Confirmed, Recall};
 use crate::model::serial_code::SerialCodes;
 use crate::scenario::{FaultKind, Hurt, Scenario, Share};
 
-/// A command line, and what takes it back.
+/// A command line, and the command that undoes it.
 pub(super) type Taken = (Vec<String>, Recall);
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Text {
-    /// What `Init` calls it, if it was not called yet.
-    #[serde(default = "drill")]
+    /// The name that `Init` gives the cluster if it is not formed yet.
+    #[serde(default = "default_name")]
     name: String,
     serial_key_file: PathBuf,
     midtrans_keys_file: Option<PathBuf>,
@@ -35,7 +37,7 @@ struct Text {
     commands: Templates,
 }
 
-fn drill() -> String {
+fn default_name() -> String {
     "drill".into()
 }
 
@@ -63,15 +65,15 @@ struct Templates {
 
 type Template = Vec<String>;
 
-/// Read, with every command and every address as it will be used.
+/// A parsed cluster file, with placeholders expanded and addresses resolved.
 #[derive(Debug, Clone)]
 pub struct ClusterFile {
     pub(super) path: PathBuf,
-    /// As it was read.
+    /// The original text.
     pub(super) text: String,
     pub(super) name: String,
     pub(super) serial_key: String,
-    /// `None`: it tells no secrets of gateways, so that no notice can be signed.
+    /// `None` if the file has no gateway secrets, so that no notification can be signed.
     pub(super) gateways: Option<GatewaySecrets>,
     pub(super) nodes: Vec<FoundNode>,
     pub(super) cuts: BTreeMap<Direction, Taken>,
@@ -86,19 +88,19 @@ pub(super) struct FoundNode {
 
 impl ClusterFile {
     /// # Errors
-    /// It cannot be read, has an unknown key or variable, or an address that is none.
+    /// The file cannot be read, or has an unknown key, an unknown variable or an invalid address.
     pub fn load(path: &Path) -> anyhow::Result<Self> {
-        let told = || format!("cluster file {}", path.display());
-        let text = std::fs::read_to_string(path).with_context(told)?;
-        let path = path.canonicalize().with_context(told)?;
-        Self::parse(text, path).with_context(told)
+        let context = || format!("cluster file {}", path.display());
+        let text = std::fs::read_to_string(path).with_context(context)?;
+        let path = path.canonicalize().with_context(context)?;
+        Self::parse(text, path).with_context(context)
     }
 
     fn parse(text: String, path: PathBuf) -> anyhow::Result<Self> {
         let Text { name, serial_key_file, midtrans_keys_file, xendit_tokens_file, nodes: entries, commands } =
             toml::from_str(&text)?;
         let ids: BTreeSet<u16> = entries.iter().map(|node| node.id).collect();
-        ensure!(ids.len() == entries.len(), "nodes.id: no two nodes may have the same");
+        ensure!(ids.len() == entries.len(), "nodes.id: two nodes have the same id");
         ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
         let folder = path.parent().unwrap_or(Path::new("."));
         let secret = |key: &str, file: &Path| first_line(&folder.join(file)).with_context(|| key.to_owned());
@@ -108,7 +110,7 @@ impl ClusterFile {
                 xendit_callback_token: secret("xendit_tokens_file", &tokens)?,
             }),
             (None, None) => None,
-            _ => bail!("midtrans_keys_file and xendit_tokens_file: notices come from both gateways or from none"),
+            _ => bail!("midtrans_keys_file and xendit_tokens_file: give both or neither"),
         };
         let nodes = entries.iter().map(|node| found(node, &commands)).collect::<anyhow::Result<_>>()?;
         let cuts = cuts(&entries, &commands)?;
@@ -117,30 +119,31 @@ impl ClusterFile {
         Ok(Self { path, text, name, serial_key, gateways, nodes, cuts })
     }
 
-    /// The command lines that may take back what its other commands did.
+    /// The undo commands that this file authorises.
     #[must_use]
     pub fn confirmed(&self) -> Confirmed {
         let of_nodes = self.nodes.iter().flat_map(|node| node.kill.iter().chain(&node.pause));
         of_nodes.chain(self.cuts.values()).map(|(_, recall)| recall.command.clone()).collect()
     }
 
-    /// Why `scenario` cannot be run against it.
+    /// Checks that `scenario` can run against this cluster.
     ///
     /// # Errors
-    /// The reason.
+    /// The number of nodes differs, or the scenario needs an address, secret or fault that the file
+    /// does not provide.
     pub fn serves(&self, scenario: &Scenario) -> anyhow::Result<()> {
         let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
-        ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, and this cluster file has {nodes}");
+        ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
         let share = scenario.traffic.shares.through_webhook;
         if share > Share::default() {
             ensure!(
                 self.gateways.is_some(),
-                "traffic.shares.through_webhook is {share}, and this cluster file has no midtrans_keys_file and xendit_tokens_file"
+                "traffic.shares.through_webhook is {share}, but this file lacks midtrans_keys_file and xendit_tokens_file"
             );
             let silent = self.nodes.iter().find(|node| node.address.webhook.is_empty()).map(|node| node.address.node);
             ensure!(
                 silent.is_none(),
-                "traffic.shares.through_webhook is {share}, and node {} has no webhook address in this cluster file",
+                "traffic.shares.through_webhook is {share}, but node {} has no webhook address in this cluster file",
                 silent.unwrap_or_default()
             );
         }
@@ -154,9 +157,9 @@ impl ClusterFile {
             Hurt::Pauses => (has(|node| &node.pause), "pause and resume"),
             Hurt::Cuts => (!self.cuts.is_empty(), "cut and heal"),
             Hurt::StopsNotices | Hurt::SlowsNotices => return Ok(()),
-            _ => bail!("{} can be done only to nodes that the tool starts itself", kind.name()),
+            _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
-        ensure!(is_there, "this cluster file has no command for {commands}, which {} takes", kind.name());
+        ensure!(is_there, "this cluster file has no command for {commands}, which {} needs", kind.name());
         Ok(())
     }
 }
@@ -202,15 +205,16 @@ fn cuts(nodes: &[NodeEntry], commands: &Templates) -> anyhow::Result<BTreeMap<Di
     Ok(cuts)
 }
 
-/// What the words in braces stand for. `who`: in a command for a link.
-fn values(who: &str, node: &NodeEntry) -> BTreeMap<String, String> {
-    let name = |name: &str| if who.is_empty() { name.to_owned() } else { format!("{who}.{name}") };
-    let id = if who.is_empty() { "id".to_owned() } else { who.to_owned() };
+/// The values of a node's placeholders. `side` is `from` or `to` in a link command, and empty
+/// otherwise.
+fn values(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
+    let name = |name: &str| if side.is_empty() { name.to_owned() } else { format!("{side}.{name}") };
+    let id = if side.is_empty() { "id".to_owned() } else { side.to_owned() };
     let variables = node.variables.iter().map(|(key, value)| (name(key), value.clone()));
     variables.chain([(id, node.id.to_string())]).collect()
 }
 
-/// `is_half`: one of the two is missing.
+/// Expands a command and its undo command. `is_half` means that the file has only one of the two.
 fn taken(
     names: [&str; 2],
     templates: Option<(&Template, &Template)>,
@@ -219,7 +223,7 @@ fn taken(
     what: String,
 ) -> anyhow::Result<Option<Taken>> {
     let [does, undoes] = names;
-    ensure!(!is_half, "commands.{does} and commands.{undoes}: one takes the other back, so both are there or none");
+    ensure!(!is_half, "commands.{does} and commands.{undoes}: give both or neither, because one undoes the other");
     let Some((one, other)) = templates else { return Ok(None) };
     let line = |name: &str, template: &Template| {
         ensure!(!template.is_empty(), "commands.{name} is empty");
@@ -242,17 +246,17 @@ fn filled(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
             continue;
         }
         let name = from.strip_prefix('{').and_then(|inner| inner.split_once('}'));
-        let (name, behind) = name.with_context(|| format!("{word:?}: a brace without its other ({{{{ and }}}} are braces)"))?;
+        let (name, behind) = name.with_context(|| format!("{word:?}: unmatched brace (write {{{{ or }}}} for a brace)"))?;
         let known = || values.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-        whole.push_str(values.get(name).with_context(|| format!("{{{name}}} stands for nothing; there are {}", known()))?);
+        whole.push_str(values.get(name).with_context(|| format!("{{{name}}} is unknown; expected one of {}", known()))?);
         rest = behind;
     }
     Ok(whole + rest)
 }
 
-/// The tool's sockets are of IPv4.
+/// Resolves to an IPv4 address, because the tool's sockets are IPv4.
 fn resolved(address: &str) -> anyhow::Result<String> {
-    let mut addresses = address.to_socket_addrs().with_context(|| format!("{address:?} is no host:port"))?;
+    let mut addresses = address.to_socket_addrs().with_context(|| format!("{address:?} is not a resolvable host:port"))?;
     let found = addresses.find(SocketAddr::is_ipv4);
     Ok(found.with_context(|| format!("{address:?} has no IPv4 address"))?.to_string())
 }
@@ -273,7 +277,7 @@ mod tests {
         ("kubectl", include_str!("../../clusters/kubectl.toml")),
     ];
 
-    /// Beside secrets of the names that the examples give.
+    /// Loads `text` from a folder that has the secret files which the examples name.
     fn read(text: &str) -> anyhow::Result<ClusterFile> {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("serial.key"), format!("# of a test cluster\n{}\n", "07".repeat(32))).unwrap();
@@ -296,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn every_example_serves_faults_of_processes_pauses_and_links() {
+    fn every_example_supports_kills_pauses_and_partitions() {
         for (name, text) in EXAMPLES {
             let file = read(text).unwrap_or_else(|error| panic!("{name}: {error:#}"));
             for scenario in ["leader-kill", "pause-leader", "isolate-leader", "paid-and-paused"] {
@@ -307,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn words_in_braces_stand_for_what_the_file_says_of_a_node() {
+    fn placeholders_expand_to_node_values() {
         let file = read(EXAMPLES[0].1).unwrap();
         let (kill, start) = file.nodes[1].kill.clone().unwrap();
         assert!(words(&kill).contains("drill@10.0.0.12") && words(&start.command).contains("drill@10.0.0.12"), "{kill:?}");
@@ -316,36 +320,36 @@ mod tests {
         assert!(words(cut).contains("drill@10.0.0.13") && words(cut).contains("-s 10.0.0.11"), "at the receiver: {cut:?}");
         assert_eq!(heal.what, "the cut from node 1 to node 3");
         assert_eq!((file.cuts.len(), filled("{{.State}}", &BTreeMap::new()).unwrap()), (6, "{.State}".to_owned()));
-        for (word, told) in
-            [("{hots}", "stands for nothing; there are"), ("{id", "a brace without its other"), ("}", "a brace")]
+        for (word, expected) in
+            [("{hots}", "is unknown; expected one of"), ("{id", "unmatched brace"), ("}", "unmatched brace")]
         {
             let error = format!("{:#}", filled(word, &[("host".to_owned(), String::new())].into()).unwrap_err());
-            assert!(error.contains(told), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
     }
 
     #[test]
-    fn what_is_missing_or_unknown_is_named() {
+    fn errors_name_missing_or_unknown_key() {
         let of_cut = "{from.host}";
-        for (text, told) in [
+        for (text, expected) in [
             (with("[commands]", "[commands]\nreboot = [\"true\"]"), "unknown field `reboot`"),
-            (with("id = 2", "id = 1"), "nodes.id: no two nodes may have the same"),
+            (with("id = 2", "id = 1"), "nodes.id: two nodes have the same id"),
             (with("id = 2", "id = 2\nhost = \"b\""), "unknown field `host`"),
             (with("10.0.0.12:7703", "10.0.0.12"), "nodes.admin of node 2"),
             (with("start = ", "resume = "), "duplicate key"),
             (with("start = ", "# start = "), "commands.kill and commands.start"),
-            (with(of_cut, "{host}"), "commands.cut, for the cut from node 1 to node 2: {host} stands for nothing"),
+            (with(of_cut, "{host}"), "commands.cut, for the cut from node 1 to node 2: {host} is unknown"),
             (with("midtrans_keys_file", "# midtrans_keys_file"), "midtrans_keys_file and xendit_tokens_file"),
             (with("serial.key", "no.key"), "serial_key_file: reading"),
             (with("serial.key", "xendit.tokens"), "serial_key_file"),
         ] {
-            let error = format!("{:#}", read(&text).expect_err(told));
-            assert!(error.contains(told), "{error}");
+            let error = format!("{:#}", read(&text).expect_err(expected));
+            assert!(error.contains(expected), "{error}");
         }
     }
 
     #[test]
-    fn a_fault_that_the_file_has_no_command_for_is_refused_by_name() {
+    fn unsupported_fault_is_rejected_by_name() {
         let without = |commands: [&str; 2]| {
             let mut file: toml::Table = EXAMPLES[0].1.parse().unwrap();
             file["commands"].as_table_mut().unwrap().retain(|name, _| !commands.contains(&name));
@@ -355,23 +359,23 @@ mod tests {
             let (scenario, _) = Scenario::load(scenario).unwrap();
             format!("{:#}", read(text).unwrap().serves(&scenario).expect_err("it cannot"))
         };
-        for (commands, scenario, told) in [
-            (["kill", "start"], "leader-kill", "no command for kill and start, which kill-leader takes"),
-            (["pause", "resume"], "pause-leader", "no command for pause and resume, which pause-leader takes"),
-            (["cut", "heal"], "isolate-leader", "no command for cut and heal, which isolate-leader takes"),
+        for (commands, scenario, expected) in [
+            (["kill", "start"], "leader-kill", "no command for kill and start, which kill-leader needs"),
+            (["pause", "resume"], "pause-leader", "no command for pause and resume, which pause-leader needs"),
+            (["cut", "heal"], "isolate-leader", "no command for cut and heal, which isolate-leader needs"),
         ] {
             let error = refused(&without(commands), scenario);
-            assert!(error.contains(told), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
-        for (scenario, told) in [
-            ("power-cut", "can be done only to nodes that the tool starts itself"),
-            ("clock-jump", "can be done only to nodes"),
-            ("rolling-restart", "stop-follower can be done only to nodes"),
-            ("slow-link", "slow-leader can be done only to nodes"),
-            ("bridge", "the scenario is for 5 nodes, and this cluster file has 3"),
+        for (scenario, expected) in [
+            ("power-cut", "is supported only on nodes that the tool starts itself"),
+            ("clock-jump", "is supported only on nodes"),
+            ("rolling-restart", "stop-follower is supported only on nodes"),
+            ("slow-link", "slow-leader is supported only on nodes"),
+            ("bridge", "the scenario is for 5 nodes, but this cluster file has 3"),
         ] {
             let error = refused(EXAMPLES[0].1, scenario);
-            assert!(error.contains(told), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
         let silent =
             with("midtrans_keys_file", "# midtrans_keys_file").replacen("xendit_tokens_file", "# xendit_tokens_file", 1);

@@ -1,4 +1,4 @@
-//! Links between nodes in the hands of commands: one for each directed link that is cut, one for each that is joined.
+//! Partitions of an external cluster: a `cut` and a `heal` command for each directed link.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::host::network::Direction;
 
 pub struct Links {
     runner: Runner,
-    /// `cut`, and `heal` to take it back.
+    /// `cut`, and `heal` to undo it.
     commands: BTreeMap<Direction, Taken>,
     cut: Mutex<BTreeSet<Direction>>,
 }
@@ -22,7 +22,7 @@ impl Links {
         Self { runner, commands, cut: Mutex::default() }
     }
 
-    /// Those that are not cut yet, all at once.
+    /// Cuts the links that are not cut yet, concurrently.
     ///
     /// # Errors
     /// A command failed.
@@ -33,7 +33,7 @@ impl Links {
         try_join_all(commands.into_iter().map(|(_, (cut, heal))| self.runner.run_to_be_recalled(cut, heal))).await.map(drop)
     }
 
-    /// All that are cut.
+    /// Heals every link that is cut.
     ///
     /// # Errors
     /// A command failed.
@@ -62,7 +62,7 @@ mod tests {
     use crate::host::undo::{Journal, Recall, left};
 
     #[tokio::test]
-    async fn a_link_is_cut_once_and_all_that_are_cut_are_joined() {
+    async fn link_is_cut_once_and_all_cuts_are_healed() {
         let folder = tempfile::tempdir().unwrap();
         let said = folder.path().join("said");
         let says = |word: String| vec!["sh".to_owned(), "-c".to_owned(), format!("echo {word} >> {}", said.display())];

@@ -1,4 +1,4 @@
-//! A node's process as a child of the tool: started, signalled, and killed when its owner is dropped.
+//! Control of a node that runs as a child process. The process is killed when its owner is dropped.
 
 use std::fs::File;
 use std::io;
@@ -19,9 +19,9 @@ use crate::host::network::Namespace;
 use crate::host::resources::Group;
 use crate::host::undo::{Identity, Journal, Undo};
 
-/// Where a node's files are, and what they say of where it is.
+/// A node's files and its metrics address.
 pub(super) struct Files {
-    /// Where its processes work, and of what they print.
+    /// The working directory, which also holds the node's output.
     pub(super) directory: PathBuf,
     pub(super) config: PathBuf,
     pub(super) data: PathBuf,
@@ -29,12 +29,12 @@ pub(super) struct Files {
     pub(super) metrics: String,
 }
 
-/// What the tool made for it alone, if the scenario's faults need that.
+/// Resources that the tool created for this node, if the scenario needs them.
 pub(super) struct Own {
     pub(super) disk: Option<Disk>,
-    /// Where its processes are, if not in the machine's own network.
+    /// The network namespace, if the node is not in the host's network.
     pub(super) namespace: Option<Namespace>,
-    /// What its processes may take of the machine.
+    /// The control group that limits its resources.
     pub(super) group: Option<Group>,
 }
 
@@ -46,7 +46,7 @@ pub(super) struct Local {
 }
 
 impl Local {
-    /// What it prints.
+    /// The path of the node's standard error.
     pub(super) fn told(&self) -> PathBuf {
         self.files.directory.join("stderr.log")
     }
@@ -56,7 +56,7 @@ impl Local {
         Ok(())
     }
 
-    /// It is meant to end, however soon.
+    /// Starts a process that is expected to exit, possibly at once.
     pub(super) fn start_to_end(&self, life: &Life, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
         let ends = self.begin(life, environment, arguments)?;
         life.tell_to_end(true);
@@ -64,7 +64,7 @@ impl Local {
         Ok(())
     }
 
-    /// Returns what waits for its end.
+    /// Spawns the process, and returns a future that waits for its exit.
     fn begin(
         &self,
         life: &Life,
@@ -74,11 +74,11 @@ impl Local {
         let mut command = self.binaries.node_command();
         command
             .envs(environment.iter().copied())
-            // Its lifeline: it stops when the tool dies, also in the moment before the watchdog has its number.
+            // The node stops when the tool dies, even before the watchdog knows its process id.
             .args(["node", "--exit-with-stdin", "--config"])
             .arg(&self.files.config)
             .args(arguments)
-            // What it leaves where it works is in the run's folder.
+            // Any files that it leaves in its working directory end up in the run folder.
             .current_dir(&self.files.directory)
             .stdin(Stdio::piped())
             .stdout(append_to(&self.files.directory.join("stdout.log"))?)
@@ -87,8 +87,8 @@ impl Local {
             .kill_on_drop(true);
         let child = spawn(&mut command, self.own.namespace.as_ref())
             .with_context(|| format!("starting {}", self.binaries.node.display()))?;
-        let pid = child.id().context("the process ended while it was started")?;
-        let undo = Undo::Kill(Identity::of(pid).context("the process ended while it was started")?);
+        let pid = child.id().context("the process exited during start-up")?;
+        let undo = Undo::Kill(Identity::of(pid).context("the process exited during start-up")?);
         self.journal.will(&undo).context("writing the undo journal")?;
         if let Some(group) = &self.own.group {
             group.take_in(pid)?;
@@ -98,32 +98,32 @@ impl Local {
     }
 }
 
-/// A signal that tells it to end.
+/// Sends a signal that is expected to terminate the process.
 ///
 /// # Errors
-/// As of [`send`].
+/// As [`send`].
 pub(super) fn end_by(life: &Life, signal: Signal) -> anyhow::Result<()> {
-    let was_told = life.tell_to_end(true);
+    let was_expected = life.tell_to_end(true);
     let sent = send(life, signal);
     if sent.is_err() {
-        life.tell_to_end(was_told);
+        life.tell_to_end(was_expected);
     }
     sent
 }
 
 /// # Errors
-/// It does not run.
+/// The process is not running.
 pub(super) fn send(life: &Life, signal: Signal) -> anyhow::Result<()> {
-    let pid = life.pid().with_context(|| format!("node {} does not run", life.node()))?;
-    let pid = Pid::from_raw(i32::try_from(pid).context("a process id beyond 31 bits")?);
-    nix::sys::signal::kill(pid, signal).with_context(|| format!("{signal} to node {}", life.node()))
+    let pid = life.pid().with_context(|| format!("node {} is not running", life.node()))?;
+    let pid = Pid::from_raw(i32::try_from(pid).context("the process id exceeds 31 bits")?);
+    nix::sys::signal::kill(pid, signal).with_context(|| format!("sending {signal} to node {}", life.node()))
 }
 
 fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Child> {
     let Some(namespace) = namespace else { return command.spawn() };
     let runtime = Handle::current();
     namespace.within(|| {
-        let _watched_by_it = runtime.enter();
+        let _runtime_context = runtime.enter();
         command.spawn()
     })?
 }
@@ -135,12 +135,12 @@ fn append_to(path: &Path) -> anyhow::Result<Stdio> {
 
 /// Owns the process: when this task is dropped, the process is killed.
 async fn wait_for_end(mut child: Child, life: Life, journal: Journal, undo: Undo) {
-    // Waiting would close it.
+    // `wait` would close standard input, which stops the node.
     let lifeline = child.stdin.take();
     let status = child.wait().await.ok();
     life.is_gone();
     drop(lifeline);
     let exit = Exit { code: status.and_then(|status| status.code()), signal: status.as_ref().and_then(ExitStatus::signal) };
-    // A process that is gone may be killed once more.
+    // If the journal write fails, `heal` only tries to kill a process that is already gone.
     life.has_ended(exit, || drop(journal.done(&undo)));
 }

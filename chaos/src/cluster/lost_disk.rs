@@ -1,5 +1,7 @@
-//! A node whose disk is lost, and that joins again. For the tool it is the same node, at the same addresses; for the cluster it is
-//! another member, whose id only its new data directory knows.
+//! Wiping and rejoining of a node.
+//!
+//! To the tool it stays the same node, at the same addresses. To the cluster it is a new member,
+//! whose id is stored only in its new data directory.
 
 use anyhow::{Context, ensure};
 
@@ -7,22 +9,22 @@ use super::{Node, config};
 use crate::host::undo;
 
 impl Node {
-    /// Nothing is left in its data directory.
+    /// Empties the node's data directory.
     ///
     /// # Errors
-    /// It runs, is no process of the tool's own, or its directory cannot be emptied.
+    /// The node is running or external, or its directory cannot be emptied.
     pub fn lose_disk(&self) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} runs, and its disk is not to be taken", self.id());
+        ensure!(!self.is_running(), "cannot wipe the disk of node {} while it is running", self.id());
         let local = self.local()?;
         undo::empty(&local.files.data, &local.journal)
     }
 
-    /// It presents this token, and its configuration does not say any more who it is.
+    /// Removes the id from the node's configuration, and starts it with this join token.
     ///
     /// # Errors
-    /// As of [`Node::start`], or its configuration cannot be changed.
+    /// As [`Node::start`], or the configuration cannot be changed.
     pub fn start_joining(&self, token: &str) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} runs already", self.id());
+        ensure!(!self.is_running(), "node {} is already running", self.id());
         let local = self.local()?;
         let path = &local.files.config;
         let file = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;

@@ -1,4 +1,4 @@
-//! `stampede member …`: who is a member is changed as operators change it, by the commands of the system's own program.
+//! Membership changes, made with `stampede member …` as an operator would.
 
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
@@ -15,10 +15,11 @@ use crate::limits;
 
 pub struct MemberCommands {
     program: PathBuf,
-    /// Operators' addresses of all nodes: the program finds the leader among them.
+    /// The admin addresses of all nodes. The command finds the leader among them.
     admins: String,
     cluster_name: String,
-    /// The run's folder, in which they work: by that they are known to be of the run.
+    /// The run folder. It is the commands' working directory, which identifies them as part of the
+    /// run.
     folder: PathBuf,
     journal: Journal,
 }
@@ -36,28 +37,29 @@ impl MemberCommands {
         Self { program, admins: admins.join(","), cluster_name, folder, journal }
     }
 
-    /// `member add`: a token, by which one node may join.
+    /// Runs `member add`, and returns a join token for one node.
     ///
     /// # Errors
-    /// [`NotThere`]: the command failed. Another: it could not be given.
+    /// [`NotThere`] if the command failed. Any other error means that it could not be run.
     pub async fn add(&self) -> anyhow::Result<String> {
         let printed = self.give(&["add"]).await?;
-        let added: Added = serde_json::from_slice(&printed).context("what `stampede member add` printed")?;
+        let added: Added = serde_json::from_slice(&printed).context("parsing the output of `stampede member add`")?;
         Ok(added.token)
     }
 
-    /// `member replace OLD --with NEW`: when it returns, the one has a vote, and the other is no member.
+    /// Runs `member replace OLD --with NEW`. When it returns, `new` is a voter and `old` is no
+    /// longer a member.
     ///
     /// # Errors
-    /// As of [`Self::add`].
+    /// As [`Self::add`].
     pub async fn replace(&self, old: u64, new: u64) -> anyhow::Result<()> {
         let (old, new, wait) = (old.to_string(), new.to_string(), format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs()));
         self.give(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
     }
 
-    /// What it printed.
+    /// Runs a `member` subcommand, and returns its output.
     async fn give(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
-        let told = format!("stampede member {}", arguments.join(" "));
+        let shown = format!("stampede member {}", arguments.join(" "));
         let child = Command::new(&self.program)
             .arg("member")
             .args(arguments)
@@ -70,18 +72,18 @@ impl MemberCommands {
             .process_group(0)
             .kill_on_drop(true)
             .spawn()
-            .with_context(|| format!("giving `{told}`"))?;
-        let pid = child.id().context("a process that nobody waited for has its number")?;
-        let undo = Undo::Kill(Identity::of(pid).with_context(|| format!("looking at `{told}`"))?);
+            .with_context(|| format!("starting `{shown}`"))?;
+        let pid = child.id().context("the new process has no id")?;
+        let undo = Undo::Kill(Identity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
         self.journal.will(&undo).context("writing the undo journal")?;
         let ended = timeout(limits::MEMBER_COMMAND_DEADLINE, child.wait_with_output()).await;
-        let late = |_| NotThere(format!("`{told}` did not end within {} s", limits::MEMBER_COMMAND_DEADLINE.as_secs()));
-        let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{told}`"))?;
+        let late = |_| NotThere(format!("`{shown}` did not finish within {} s", limits::MEMBER_COMMAND_DEADLINE.as_secs()));
+        let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
         self.journal.done(&undo).context("writing the undo journal")?;
         if status.success() {
             return Ok(stdout);
         }
-        Err(NotThere(format!("`{told}` ended with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+        Err(NotThere(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
     }
 }
 
@@ -90,7 +92,8 @@ mod tests {
     use super::*;
     use crate::host::undo::left;
 
-    /// Of a program that does this, whatever it is told: a shell takes `member` for a script of the folder in which it works.
+    /// Commands whose program runs `script`: the shell takes `member` for a script in its working
+    /// directory.
     fn commands(script: &str) -> (tempfile::TempDir, MemberCommands) {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("member"), script).unwrap();
@@ -100,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_command_is_given_as_an_operator_types_it_in_the_folder_of_the_run() {
+    async fn command_runs_with_operator_arguments_in_run_folder() {
         let (folder, commands) = commands(r#"echo "$*" > told; echo '{"token": "stampede1-07", "expires_at_ms": 1}'"#);
         assert_eq!(commands.add().await.unwrap(), "stampede1-07");
         let told = || std::fs::read_to_string(folder.path().join("told")).unwrap();
@@ -111,7 +114,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_the_cluster_refuses_is_the_systems_word_and_a_program_that_is_not_there_is_the_tools() {
+    async fn refusal_blames_cluster_and_missing_binary_blames_tool() {
         let (_folder, refused) = commands("echo 'error: QUORUM_AT_RISK' >&2; exit 5");
         let error = refused.replace(3, 4).await.unwrap_err();
         assert!(error.is::<NotThere>() && error.to_string().contains("exit status: 5: error: QUORUM_AT_RISK"), "{error}");

@@ -1,9 +1,12 @@
-//! Real node processes, each with a disk and a network of its own where the scenario needs them, that the drill starts, kills and
-//! starts again; or nodes that run already (`remote`), in the hands of commands of their operator.
+//! The cluster under test: real node processes that the drill starts, or an external cluster
+//! (`remote`) that it controls through the operator's commands.
 //!
-//! Of those that the drill starts: ports and data stay the same over restarts. Nothing that is started here outlives the tool: each process is killed when its
-//! owner is dropped, and when the tool itself was killed, [`watchdog`] kills them, and each stops because its standard input,
-//! which the tool holds, closes. What a process wrote to its standard error is in the run's folder.
+//! A local node gets its own disk and network where the scenario needs them, and keeps its ports
+//! and data across restarts. Its standard error goes to the run folder.
+//!
+//! No local process outlives the tool. Each is killed when its owner is dropped. If the tool itself
+//! is killed, the [`watchdog`] kills the nodes. They also stop by themselves, because the tool
+//! holds the pipe to their standard input.
 
 pub mod collect;
 mod commands;
@@ -57,12 +60,12 @@ pub type AdminClient = AdminServiceClient<Channel>;
 pub enum Nodes {
     /// Started by the drill.
     Started(Binaries),
-    /// They run already; and this tool, for its `watchdog` command.
+    /// An external cluster, and the path of this tool for its `watchdog` command.
     Found { file: Box<ClusterFile>, tool: PathBuf },
 }
 
 impl Nodes {
-    /// Commands that may take back what a run did to them.
+    /// The undo commands that may be run against these nodes.
     #[must_use]
     pub fn confirmed(&self) -> Confirmed {
         match self {
@@ -71,7 +74,7 @@ impl Nodes {
         }
     }
 
-    /// Of their program, on one line.
+    /// The version of the node binary, on one line.
     pub async fn version(&self, cluster: &Cluster) -> String {
         match self {
             Self::Started(binaries) => node_version(binaries).await,
@@ -85,21 +88,22 @@ impl Nodes {
 
 pub struct Cluster {
     nodes: Vec<Node>,
-    /// Between the nodes, if the scenario's faults need it; otherwise they call each other directly.
+    /// The network between the nodes, if the scenario needs one. Otherwise they call each other
+    /// directly.
     network: Option<Network>,
-    /// Between nodes that run already: commands cut them.
+    /// The links of an external cluster.
     links: Option<Links>,
-    /// Of nodes that the drill starts.
+    /// Only for local nodes.
     member_commands: Option<MemberCommands>,
     serial_key: String,
     gateways: GatewaySecrets,
-    /// For people.
+    /// The cluster's name.
     name: String,
-    /// The nodes' program takes orders from a drill.
+    /// Whether the scenario uses the nodes' `drill-controls`.
     are_controlled: bool,
-    /// Of nodes that the drill starts: while one is down, its ports are no other drill's.
+    /// Keeps other drills off a local node's ports while it is down.
     _ports: Option<ports::Claim>,
-    /// When the last hand on its pipe goes, it takes back what is left.
+    /// Undoes whatever is left when the last handle to its pipe is dropped.
     _watchdog: Watchdog,
 }
 
@@ -107,7 +111,7 @@ impl Cluster {
     /// Writes the nodes' configuration and starts none of them yet.
     ///
     /// # Errors
-    /// No free ports, a file that cannot be written, or the watchdog that cannot be started.
+    /// There are no free ports, a file cannot be written, or the watchdog cannot be started.
     pub async fn prepare(
         scenario: &Scenario,
         seed: u64,
@@ -116,7 +120,7 @@ impl Cluster {
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
         let root = folder.root().canonicalize()?;
-        let journal = Journal::create(&root).context("making the undo journal")?;
+        let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog = Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
         let claim = ports::claim(scenario.cluster.nodes)?;
         let host = |id| network::host(scenario.network.back_end, id);
@@ -138,7 +142,7 @@ impl Cluster {
             let namespace = network.as_ref().and_then(|network| network.namespace(member.id)).cloned();
             let disk = match scenario.faults.need_disks() {
                 true => Some(
-                    Disk::make(&directory, limits::DISK_BYTES, journal.clone(), watchdog.clone()).context("making a disk")?,
+                    Disk::make(&directory, limits::DISK_BYTES, journal.clone(), watchdog.clone()).context("creating a disk")?,
                 ),
                 false => None,
             };
@@ -170,10 +174,12 @@ impl Cluster {
         })
     }
 
-    /// Starts every node, makes a cluster of them, and waits for its first leader. Of nodes that run already: as far as that is not so.
+    /// Starts every node, initialises the cluster, and waits for its first leader. For an external
+    /// cluster, it does only the steps that are still needed.
     ///
     /// # Errors
-    /// A node does not come up, `Init` is refused, or no leader is elected in time; or the cluster was used already.
+    /// A node does not come up, `Init` is refused, no leader is elected in time, or the cluster has
+    /// already been used.
     pub async fn form(&self, scenario: &Scenario) -> anyhow::Result<()> {
         if self.links.is_some() {
             return self.join(scenario).await;
@@ -184,15 +190,15 @@ impl Cluster {
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
-        let first = self.nodes.first().context("a cluster has at least one node")?;
-        first.admin().init(InitRequest { cluster_name: self.name.clone() }).await.context("Init of node 1")?;
+        let first = self.nodes.first().context("the cluster has no nodes")?;
+        first.admin().init(InitRequest { cluster_name: self.name.clone() }).await.context("calling Init on node 1")?;
         match tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await {
             Ok(_) => Ok(()),
             Err(_) => bail!("no leader within {} s after Init", limits::FORM_DEADLINE.as_secs()),
         }
     }
 
-    /// Waits until one of the nodes leads: it and its term.
+    /// Waits for a leader, and returns its id and term.
     pub async fn wait_leader(&self) -> (u16, u64) {
         loop {
             if let Some(found) = self.leader().await {
@@ -208,7 +214,7 @@ impl Cluster {
         leaders.map(|(node, status)| (node, status.term)).max_by_key(|(_, term)| *term)
     }
 
-    /// What each node that answers says of itself.
+    /// The status of each node that responds.
     pub async fn statuses(&self) -> Vec<(u16, GetStatusResponse)> {
         let answers = self.nodes.iter().map(|node| async { node.status().await.map(|status| (node.id(), status)) });
         futures_util::future::join_all(answers).await.into_iter().flatten().collect()
@@ -224,13 +230,13 @@ impl Cluster {
         self.network.as_ref()
     }
 
-    /// Between nodes that run already.
+    /// The links of an external cluster.
     #[must_use]
     pub fn links(&self) -> Option<&Links> {
         self.links.as_ref()
     }
 
-    /// Of nodes that the tool started.
+    /// `None` for an external cluster.
     #[must_use]
     pub fn member_commands(&self) -> Option<&MemberCommands> {
         self.member_commands.as_ref()
@@ -252,23 +258,23 @@ impl Cluster {
         &self.serial_key
     }
 
-    /// Which payment gateways share with the nodes.
+    /// The secrets that the payment gateways share with the nodes.
     #[must_use]
     pub fn gateways(&self) -> &GatewaySecrets {
         &self.gateways
     }
 
-    /// Nodes that ended although nobody had told them to.
+    /// Exits that the tool did not cause.
     #[must_use]
     pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
         self.nodes.iter().flat_map(Node::unexpected_exits).collect()
     }
 
-    /// Starts what is down, resumes what is stopped, joins what is cut, gives each node its disk back, sets clocks right; every node
-    /// answers when it returns.
+    /// Undoes every fault: restarts and resumes nodes, heals partitions, restores disks and resets
+    /// clocks. Every node responds when this returns.
     ///
     /// # Errors
-    /// [`NotThere`]: a node does not come up. Another: the tool could not do its part.
+    /// [`NotThere`] if a node does not come up. Any other error means that the tool itself failed.
     pub async fn heal(&self) -> anyhow::Result<()> {
         if let Some(network) = &self.network {
             network.heal()?;
@@ -280,9 +286,9 @@ impl Cluster {
         for node in &self.nodes {
             if let Some(disk) = node.disk() {
                 if disk.is_dead() && node.is_running() {
-                    let _ended = node.kill().await;
+                    let _exited = node.kill().await;
                     let gone = node.wait_down(limits::KILL_DEADLINE).await;
-                    gone.with_context(|| format!("node {} outlived SIGKILL", node.id()))?;
+                    gone.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
                 }
                 disk.revive()?;
             }
@@ -306,19 +312,20 @@ impl Cluster {
         Ok(())
     }
 
-    /// Those of the tool's own that run.
+    /// The local nodes that are running.
     fn running(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().filter(|node| node.is_local() && node.is_running())
     }
 
-    /// SIGTERM to every node of the tool's own, and SIGKILL to those that do not stop within `deadline`: what did not go as it should.
+    /// Sends SIGTERM to every local node, and SIGKILL to those that do not stop within `deadline`.
+    /// Returns a message for each unclean stop.
     pub async fn stop(&self, deadline: Duration) -> Vec<String> {
         let stops = self.running().map(|node| async move {
-            // One that ended by itself in this moment is told as that.
+            // A node that has just exited by itself is reported as an unexpected exit.
             node.stop().ok().filter(|is_running| *is_running)?;
             match node.wait_down(deadline).await {
                 Some(exit) if exit.is_success() => None,
-                Some(exit) => Some(format!("node {} was stopped by SIGTERM and ended with {exit}", node.id())),
+                Some(exit) => Some(format!("node {} was stopped by SIGTERM and exited with {exit}", node.id())),
                 None => Some(format!("node {} did not stop on SIGTERM and was killed", node.id())),
             }
         });
@@ -327,41 +334,42 @@ impl Cluster {
         problems
     }
 
-    /// Who writes to a disk that stands still cannot be killed. (A disk that cannot be thawed is among what is left.)
+    /// A process that writes to a frozen disk cannot be killed. A disk that fails to thaw is
+    /// reported as residue.
     fn thaw(&self) {
         for disk in self.nodes.iter().filter_map(Node::disk).filter(|disk| disk.is_mounted()) {
-            let _is_told_at_the_end = disk.thaw();
+            let _reported_at_the_end = disk.thaw();
         }
     }
 
-    /// Unmounts the nodes' disks, each that nobody uses. Their nodes must be gone.
+    /// Unmounts the nodes' disks that are not in use. The nodes must have exited.
     pub fn release_disks(&self) {
         for disk in self.nodes.iter().filter_map(Node::disk) {
-            // It is in the undo journal, and the heal at the end tries again, and says so.
+            // The disk is in the undo journal, so the final clean-up retries and reports a failure.
             let _in_use = disk.unmount();
         }
     }
 
-    /// Removes the nodes' control groups. Their nodes must be gone.
+    /// Removes the nodes' control groups. The nodes must have exited.
     pub fn release_groups(&self) {
         for group in self.nodes.iter().filter_map(Node::group) {
             // As with disks.
-            let _somebody_is_in_it = group.release();
+            let _in_use = group.release();
         }
     }
 
-    /// Nobody is in the nodes' namespaces any more. Their nodes must be gone.
+    /// Releases the nodes' network namespaces. The nodes must have exited.
     pub fn release_network(&self) {
-        // Who still is, the heal at the end finds, and tells.
-        let _somebody_is = self.network.as_ref().map(Network::release);
+        // The final clean-up finds and reports any process that is still in one.
+        let _in_use = self.network.as_ref().map(Network::release);
     }
 
-    /// SIGKILL to every node of the tool's own, and waits for their ends, up to `deadline`.
+    /// Sends SIGKILL to every local node, and waits up to `deadline` for them to exit.
     pub async fn kill(&self, deadline: Duration) {
         self.thaw();
         let kills = self.running().map(|node| async move {
-            // It may have ended in this moment; then it is written down soon.
-            let _ended = node.kill().await;
+            // It may have exited just now, which is recorded shortly.
+            let _exited = node.kill().await;
             node.wait_down(deadline).await;
         });
         futures_util::future::join_all(kills).await;
@@ -381,16 +389,16 @@ async fn make_network(
         BackEnd::Switch => Network::switch(&ids, seed, run, journal),
         BackEnd::Nftables => Network::nftables(&ids, run, journal),
     };
-    made.context("making the network")
+    made.context("creating the network")
 }
 
-/// One call for a node's status.
+/// Requests a node's status once.
 pub(crate) async fn ask_status(mut admin: AdminClient) -> Option<GetStatusResponse> {
     let answer = tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
 
-/// Answered by builds that can be controlled from within.
+/// Served only by builds with `drill-controls`.
 pub(crate) type DrillClient = DrillServiceClient<Channel>;
 
 pub(crate) fn drill_client(address: &str, door: &Door) -> DrillClient {

@@ -1,8 +1,10 @@
-//! One node as the drill sees it: where it is called, whether its process is there, what it can be ordered to do.
+//! A handle to one node: its addresses, its process state, and the operations that faults apply to
+//! it.
 //!
-//! How its process is started, killed and paused is for [`Control`]: as a child of the tool (`local`), or by commands that its
-//! operator wrote down (`commands`). Orders that ask whether it runs say `false` when it does not, as one that ended by itself in
-//! that moment; an error is always the tool's own failure.
+//! [`Control`] decides how the process is started, killed and paused: as a child of the tool
+//! (`local`), or through the operator's commands (`commands`). An operation that returns a `bool`
+//! returns `false` if the node is not running, as when it has just exited by itself. An error
+//! always means that the tool itself failed.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -28,14 +30,14 @@ use crate::proto::v1::VerifySerialRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::CrashPoint;
 
-/// The environment's name for a crash point of the system.
+/// The environment variable that arms a crash point at start-up.
 const CRASH_POINT: &str = "STAMPEDE_CRASH_POINT";
 
-/// What a node's clock shows, beside the machine's.
+/// A node's clock, relative to the machine's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Clock {
     pub ahead_ms: i64,
-    /// Parts per million of what passes.
+    /// Drift, in parts per million of elapsed time.
     pub gain_ppm: i64,
 }
 
@@ -43,12 +45,13 @@ impl Clock {
     pub const RIGHT: Self = Self { ahead_ms: 0, gain_ppm: 0 };
 }
 
-/// A node that should be there is not. This is what the system did; other failures of a fault or of a heal are the tool's own.
+/// A node that should be available is not. This error blames the system under test. Any other error
+/// from a fault or a heal blames the tool.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct NotThere(pub String);
 
-/// By whose hand its process starts, ends and stands still.
+/// The way in which a node's process is started, killed and paused.
 pub(super) enum Control {
     Local(Local),
     Commands(Commands),
@@ -77,12 +80,12 @@ impl Node {
     /// Its data directory.
     ///
     /// # Errors
-    /// It is no process of the tool's own.
+    /// The node is external.
     pub fn data(&self) -> anyhow::Result<&Path> {
         Ok(&self.local()?.files.data)
     }
 
-    /// Where it serves its metrics. `None`: it is no process of the tool's own.
+    /// The node's metrics address, or `None` for an external node.
     #[must_use]
     pub fn metrics(&self) -> Option<&str> {
         self.local().ok().map(|local| local.files.metrics.as_str())
@@ -95,7 +98,7 @@ impl Node {
         }
     }
 
-    /// Started by the tool, and gone with it.
+    /// Whether the node is a child of the tool.
     #[must_use]
     pub fn is_local(&self) -> bool {
         matches!(self.control, Control::Local(_))
@@ -129,13 +132,13 @@ impl Node {
         self.life.unexpected_exits()
     }
 
-    /// It is down, and nobody had told it to end.
+    /// Whether the node is down after an exit that the tool did not cause.
     #[must_use]
     pub fn ended_by_itself(&self) -> bool {
         self.life.ended_by_itself()
     }
 
-    /// It runs already, by another's hand.
+    /// Records that an external node is already running.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -143,63 +146,64 @@ impl Node {
         self.life.has_begun(0)
     }
 
-    /// Whether a process that is so old is one that somebody else started.
+    /// Whether a process with this uptime was started by something other than the tool.
     pub(super) fn is_another(&self, uptime_ms: u64) -> bool {
         self.life.is_another(uptime_ms)
     }
 
     /// # Errors
-    /// It runs already, or cannot be started.
+    /// The node is already running, or cannot be started.
     pub async fn start(&self) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} runs already", self.id());
+        ensure!(!self.is_running(), "node {} is already running", self.id());
         match &self.control {
             Control::Local(local) => local.start(&self.life, &[], &[]),
             Control::Commands(commands) => commands.start(&self.life).await,
         }
     }
 
-    /// It will abort at `point`, which the fault wants.
+    /// Starts the node so that it aborts at `point`, as an expected exit.
     ///
     /// # Errors
-    /// As of [`Self::start`].
+    /// As [`Self::start`].
     pub fn start_armed(&self, point: CrashPoint) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} runs already", self.id());
+        ensure!(!self.is_running(), "node {} is already running", self.id());
         self.local()?.start_to_end(&self.life, &[(CRASH_POINT, point.name())], &[])
     }
 
-    /// With a `section.key=value` that it must refuse by ending.
+    /// Starts the node with a `section.key=value` that it must refuse by exiting.
     ///
     /// # Errors
-    /// As of [`Self::start`].
+    /// As [`Self::start`].
     pub fn start_wrongly(&self, setting: &str) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} runs already", self.id());
+        ensure!(!self.is_running(), "node {} is already running", self.id());
         self.local()?.start_to_end(&self.life, &[], &["--set", setting])
     }
 
     /// # Errors
-    /// It ended, or did not answer in time.
+    /// The node exited, or did not respond in time.
     pub async fn wait_ready(&self, deadline: Duration) -> Result<(), NotThere> {
         let id = self.id();
         match self.life.wait_ready(deadline).await {
             Some(true) => Ok(()),
             Some(false) => {
-                let told = self.local().map(|local| format!(": see {}", local.told().display())).unwrap_or_default();
-                Err(NotThere(format!("node {id} ended{told}")))
+                let hint = self.local().map(|local| format!(": see {}", local.told().display())).unwrap_or_default();
+                Err(NotThere(format!("node {id} exited{hint}")))
             }
-            None => Err(NotThere(format!("node {id} did not answer within {} s", deadline.as_secs()))),
+            None => Err(NotThere(format!("node {id} did not respond within {} s", deadline.as_secs()))),
         }
     }
 
-    /// SIGTERM, without waiting for its effect: whether it runs.
+    /// Sends SIGTERM without waiting. Returns whether the node was running.
     ///
     /// # Errors
-    /// It is no process of the tool's own.
+    /// The node is external.
     pub fn stop(&self) -> anyhow::Result<bool> {
         self.local()?;
         Ok(local::end_by(&self.life, Signal::SIGTERM).is_ok())
     }
 
-    /// SIGKILL, or the command for it, without waiting for its effect: whether it runs.
+    /// Sends SIGKILL, or runs the `kill` command, without waiting. Returns whether the node was
+    /// running.
     ///
     /// # Errors
     /// The command failed.
@@ -210,7 +214,7 @@ impl Node {
         }
     }
 
-    /// SIGSTOP, or the command for it: it is there and does nothing. Whether it runs.
+    /// Sends SIGSTOP, or runs the `pause` command. Returns whether the node was running.
     ///
     /// # Errors
     /// The command failed.
@@ -221,122 +225,124 @@ impl Node {
         }
     }
 
-    /// SIGCONT, or the command for it; to a process that is not paused it is nothing.
+    /// Sends SIGCONT, or runs the `resume` command. Does nothing to a process that is not paused.
     ///
     /// # Errors
     /// The command failed.
     pub async fn resume(&self) -> anyhow::Result<()> {
         match &self.control {
             Control::Local(_) => {
-                // One that ended meanwhile is told as that, and started by whoever supervises.
-                let _ended = local::send(&self.life, Signal::SIGCONT);
+                // If the node has exited meanwhile, that is reported, and the supervisor restarts
+                // it.
+                let _exited = local::send(&self.life, Signal::SIGCONT);
                 Ok(())
             }
             Control::Commands(commands) => commands.resume().await,
         }
     }
 
-    /// Its own, if the scenario's faults need one.
+    /// The node's own disk, if the scenario needs one.
     #[must_use]
     pub fn disk(&self) -> Option<&Disk> {
         self.local().ok()?.own.disk.as_ref()
     }
 
-    /// `None`: it does not run, or is no process of the tool's own.
+    /// The node's resource use, or `None` if it is down or external.
     pub async fn footprint(&self) -> Option<Footprint> {
         let (data, pid) = (self.data().ok()?.to_owned(), self.life.pid()?);
         tokio::task::spawn_blocking(move || footprint::of(pid, &data)).await.ok()?
     }
 
-    /// Of its processes, if the scenario's faults need one.
+    /// The node's control group, if the scenario needs one.
     #[must_use]
     pub fn group(&self) -> Option<&Group> {
         self.local().ok()?.own.group.as_ref()
     }
 
-    /// It may open so many files and connections more than it has: the limit that was set for that; `None` if it does not run.
+    /// Allows the node `spare` more descriptors than it has open. Returns the new limit, or `None`
+    /// if the node is not running.
     ///
     /// # Errors
-    /// It is no process of the tool's own.
+    /// The node is external.
     pub fn leave_descriptors(&self, spare: u32) -> anyhow::Result<Option<u64>> {
         self.local()?;
-        // One that ends in this moment has none.
+        // This fails if the process is exiting just now.
         Ok(self.life.pid().and_then(|pid| descriptors::leave(pid, spare).ok()))
     }
 
-    /// It has no descriptor left below its limit.
+    /// Whether the node has no descriptor left below `limit`.
     #[must_use]
     pub fn is_short_of_descriptors(&self, limit: u64) -> bool {
         self.life.pid().is_some_and(|pid| descriptors::are_gone(pid, limit).unwrap_or_default())
     }
 
-    /// It may open as many as when it was started.
+    /// Restores the descriptor limit with which the node started.
     ///
     /// # Errors
-    /// It is no process of the tool's own, or the system refuses.
+    /// The node is external, or the kernel refuses.
     pub fn lift_descriptors(&self) -> anyhow::Result<()> {
         self.local()?;
         match self.life.pid().map(descriptors::lift) {
             Some(Err(error)) if self.is_running() => Err(error),
-            // With a process that has ended its limit went.
+            // The limit ended with the process.
             _ => Ok(()),
         }
     }
 
-    /// It answers operators and clients whom it has not heard before.
+    /// Whether the node responds on new client and admin connections.
     pub async fn answers_newcomers(&self) -> bool {
         let NodeAddress { client, admin, door, .. } = &self.address;
         let mut public = IssuanceServiceClient::new(channel(client, door));
-        // No serial at all: the answer is that.
+        // The request has no serial, so a working node responds with `INVALID_ARGUMENT`.
         let asked = tokio::time::timeout(limits::STATUS_DEADLINE, public.verify_serial(VerifySerialRequest::default()));
         let is_answer = |status: &Status| status.code() == Code::InvalidArgument;
         let (clients, operators) = tokio::join!(asked, ask_status(admin_client(admin, door)));
         operators.is_some() && clients.is_ok_and(|answer| answer.as_ref().err().is_none_or(is_answer))
     }
 
-    /// What comes now will end it, without a signal.
+    /// Marks the next exit as expected, although no signal is sent.
     pub fn will_end(&self) {
         self.life.tell_to_end(true);
     }
 
-    /// That it does not answer is as it should be.
+    /// Whether the node is expected to exit, and so not to respond.
     #[must_use]
     pub fn is_told_to_end(&self) -> bool {
         self.life.is_told_to_end()
     }
 
-    /// What came did not end it.
+    /// Marks an exit as unexpected again.
     pub fn will_go_on(&self) {
         self.life.tell_to_end(false);
     }
 
-    /// It aborts when it next comes by `point`; `None`: at none.
+    /// Makes the node abort when it next reaches `point`. `None` disarms it.
     ///
     /// # Errors
-    /// It does not answer, or its program takes no such orders.
+    /// The node does not respond, or was built without `drill-controls`.
     pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NotThere> {
         let mut drill = self.drill.clone();
         let armed = drill.arm_crash_point(ArmCrashPointRequest { point: point.map_or("", CrashPoint::name).to_owned() });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, armed).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NotThere(format!("node {} took no crash point: {}", self.id(), status.message()))),
-            Err(_) => Err(NotThere(format!("node {} did not answer to take a crash point", self.id()))),
+            Ok(Err(status)) => Err(NotThere(format!("node {} refused the crash point: {}", self.id(), status.message()))),
+            Err(_) => Err(NotThere(format!("node {} did not respond to ArmCrashPoint", self.id()))),
         }
     }
 
     /// # Errors
-    /// It has nothing to take one of, or does not answer.
+    /// The node has nothing to snapshot, or does not respond.
     pub async fn trigger_snapshot(&self) -> anyhow::Result<()> {
         let mut admin = self.admin();
         let triggered = admin.trigger_snapshot(TriggerSnapshotRequest {});
         tokio::time::timeout(limits::ADMIN_DEADLINE, triggered)
             .await?
-            .with_context(|| format!("a snapshot of node {}", self.id()))?;
+            .with_context(|| format!("triggering a snapshot on node {}", self.id()))?;
         Ok(())
     }
 
     /// # Errors
-    /// It does not answer, or its program takes no such orders.
+    /// The node does not respond, or was built without `drill-controls`.
     pub async fn set_clock(&self, clock: Clock) -> Result<(), NotThere> {
         let (id, Clock { ahead_ms, gain_ppm }) = (self.id(), clock);
         let mut drill = self.drill.clone();
@@ -344,11 +350,11 @@ impl Node {
         match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(NotThere(format!("node {id} did not set its clock: {}", status.message()))),
-            Err(_) => Err(NotThere(format!("node {id} did not answer to set its clock"))),
+            Err(_) => Err(NotThere(format!("node {id} did not respond to SetClock"))),
         }
     }
 
-    /// The end of what its processes printed to their standard error.
+    /// The tail of the node's standard error.
     ///
     /// # Errors
     /// It cannot be read.
@@ -363,7 +369,7 @@ impl Node {
         Ok(String::from_utf8_lossy(&words).into_owned())
     }
 
-    /// How the process ended; `None` if it did not within `deadline`.
+    /// Waits for the process to exit. Returns `None` if it does not within `deadline`.
     pub async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
         self.life.wait_down(deadline).await
     }

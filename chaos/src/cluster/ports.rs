@@ -1,8 +1,9 @@
-//! Ports for the nodes that are free now and stay so over their restarts.
+//! Allocation of ports that stay free while a node restarts.
 //!
-//! They lie below the range from which the system takes ports for outgoing connections (32768 and up on Linux, 49152 on
-//! macOS): while a node is down, no connection of ours can take its port by chance. Nor can another drill on this machine: the range is
-//! cut into blocks, and who listens on the first port of a block has all of it, until it ends, however it ends.
+//! They lie below the ephemeral range (32768 and up on Linux, 49152 on macOS), so no outgoing
+//! connection can take the port of a node that is down. Nor can another drill on this machine: the
+//! range is divided into blocks, and the process that listens on a block's first port owns the
+//! whole block until it exits, however it exits.
 
 use std::net::{Ipv4Addr, TcpListener};
 
@@ -13,7 +14,7 @@ use crate::limits::NODES_MAX;
 const FIRST_PORT: u16 = 20_000;
 const LAST_PORT: u16 = 32_000;
 const PER_NODE: u16 = 5;
-/// The claim, and those of the nodes.
+/// One port for the claim, plus the nodes' ports.
 const PER_BLOCK: u16 = 1 + NODES_MAX * PER_NODE;
 const BLOCKS: u16 = (LAST_PORT - FIRST_PORT) / PER_BLOCK;
 
@@ -26,29 +27,29 @@ pub(super) struct Ports {
     pub(super) webhook: u16,
 }
 
-/// A block is no other drill's as long as this is there.
+/// Reserves a block until it is dropped.
 pub(super) struct Claim {
     pub(super) ports: Vec<Ports>,
     _first: TcpListener,
 }
 
-/// Probes by binding. Two drills at once begin to look at different places.
+/// Finds a free block by binding its ports. Concurrent drills start at different blocks.
 ///
 /// # Errors
-/// In each block there is somebody.
+/// No block is free.
 pub(super) fn claim(nodes: u16) -> anyhow::Result<Claim> {
     let start = std::process::id() % u32::from(BLOCKS);
     let blocks = (0..BLOCKS).cycle().skip(start as usize).take(usize::from(BLOCKS));
     let mut claims = blocks.filter_map(|block| claim_block(FIRST_PORT + block * PER_BLOCK, nodes));
-    claims.next().with_context(|| format!("no {PER_BLOCK} free ports in a row between {FIRST_PORT} and {LAST_PORT}"))
+    claims.next().with_context(|| format!("no {PER_BLOCK} consecutive free ports between {FIRST_PORT} and {LAST_PORT}"))
 }
 
-/// `None`: it is another's, or one of its ports is taken by who knows nothing of blocks.
+/// Returns `None` if another drill owns the block, or an unrelated program uses one of its ports.
 fn claim_block(first: u16, nodes: u16) -> Option<Claim> {
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
     let claim = bind(first)?;
     let free: Vec<u16> = (first + 1..).take(usize::from(nodes * PER_NODE)).collect();
-    // Let go at once: they are for the nodes.
+    // Released on return, so that the nodes can bind them.
     let _probed: Vec<TcpListener> = free.iter().map(|port| bind(*port)).collect::<Option<_>>()?;
     let ports = free
         .chunks_exact(usize::from(PER_NODE))
@@ -67,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn drills_at_once_have_no_port_in_common_though_no_node_listens_yet() {
+    fn concurrent_claims_share_no_port() {
         let claims: Vec<Claim> = (0..8).map(|_| claim(NODES_MAX).unwrap()).collect();
         let mut ports: Vec<u16> = claims.iter().flat_map(all).collect();
         ports.sort_unstable();
@@ -75,17 +76,17 @@ mod tests {
         assert_eq!(ports.len(), 8 * usize::from(NODES_MAX * PER_NODE));
     }
 
-    /// Behind the range: no other test takes them meanwhile.
+    /// Above the range, so that no other test takes them.
     const OWN_BLOCKS: [u16; 2] = [LAST_PORT, LAST_PORT + PER_BLOCK];
 
     #[test]
-    fn a_block_is_not_free_while_a_strangers_port_is_in_it() {
+    fn block_with_foreign_listener_is_not_free() {
         let _stranger = TcpListener::bind((Ipv4Addr::LOCALHOST, OWN_BLOCKS[0] + PER_NODE)).unwrap();
         assert!(claim_block(OWN_BLOCKS[0], 1).is_none());
     }
 
     #[test]
-    fn a_block_is_free_when_its_drill_is_gone() {
+    fn block_is_free_after_claim_is_dropped() {
         let claim = claim_block(OWN_BLOCKS[1], 1).unwrap();
         assert!(claim_block(OWN_BLOCKS[1], 1).is_none(), "it is claimed");
         drop(claim);

@@ -1,6 +1,6 @@
-//! Whether a node's process is there, and how it ended: what whoever controls it says, and what the node's own answers show.
+//! The state of a node's process, as reported by its controller and shown by its responses.
 //!
-//! It goes into the history from here, however the process is controlled.
+//! Starts and exits are recorded in the history from here, for local and external nodes alike.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::{AdminClient, ask_status};
 use crate::history::{ProcessEvent, ProcessStep, Record, Recorder};
 use crate::limits;
 
-/// How a process ended.
+/// The exit status of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Exit {
     pub code: Option<i32>,
@@ -23,7 +23,7 @@ pub struct Exit {
 }
 
 impl Exit {
-    /// Of a process whose end nobody saw from near.
+    /// The exit of an external process, whose status the tool cannot see.
     pub(super) const UNSEEN: Self = Self { code: None, signal: None };
 
     #[must_use]
@@ -42,7 +42,7 @@ impl fmt::Display for Exit {
     }
 }
 
-/// A node ended that nobody had told to.
+/// An exit that the tool did not cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UnexpectedExit {
     pub node: u16,
@@ -57,11 +57,12 @@ pub(super) enum Process {
         pid: u32,
         ready: bool,
     },
-    /// It has ended, and its number may be another's already; that it did is being written down.
+    /// The process has exited and its id may already be reused, but the exit is still being
+    /// recorded.
     Gone,
 }
 
-/// Cheap to clone; every clone is the same.
+/// A shared handle to a node's process state. Clones are cheap.
 #[derive(Clone)]
 pub(super) struct Life {
     node: u16,
@@ -72,12 +73,12 @@ pub(super) struct Life {
 
 struct Shared {
     process: watch::Sender<Process>,
-    /// The process was told to end.
+    /// The process is expected to exit.
     told_to_end: AtomicBool,
-    /// The last process ended without having been told to.
+    /// The last process exited unexpectedly.
     ended_by_itself: AtomicBool,
     unexpected: Mutex<Vec<UnexpectedExit>>,
-    /// When the process that was last started or found first answered.
+    /// When the current process first responded.
     answered: Mutex<Option<Instant>>,
 }
 
@@ -109,7 +110,7 @@ impl Life {
         !matches!(self.process(), Process::Down(_))
     }
 
-    /// Of the process that runs.
+    /// The id of the running process.
     pub(super) fn pid(&self) -> Option<u32> {
         if let Process::Up { pid, .. } = self.process() { Some(pid) } else { None }
     }
@@ -118,9 +119,9 @@ impl Life {
         self.shared.told_to_end.load(Ordering::SeqCst)
     }
 
-    /// Whether it was told before.
-    pub(super) fn tell_to_end(&self, is_told: bool) -> bool {
-        self.shared.told_to_end.swap(is_told, Ordering::SeqCst)
+    /// Sets whether an exit is expected, and returns the previous value.
+    pub(super) fn tell_to_end(&self, is_expected: bool) -> bool {
+        self.shared.told_to_end.swap(is_expected, Ordering::SeqCst)
     }
 
     pub(super) fn ended_by_itself(&self) -> bool {
@@ -131,7 +132,7 @@ impl Life {
         self.shared.unexpected.lock().clone()
     }
 
-    /// It was started. `pid`: 0 if it is no process of this machine's that the tool knows.
+    /// Records a start. `pid` is 0 for an external process.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -145,7 +146,8 @@ impl Life {
         Ok(())
     }
 
-    /// Whether a process that is so old is another than the one that was last started or found: somebody else started it.
+    /// Whether a process with this uptime is newer than the one that the tool last started or
+    /// found, so that something else must have started it.
     pub(super) fn is_another(&self, uptime_ms: u64) -> bool {
         let answered = *self.shared.answered.lock();
         answered.is_some_and(|answered| is_younger(uptime_ms, answered.elapsed()))
@@ -155,12 +157,14 @@ impl Life {
         *self.shared.answered.lock() = at;
     }
 
-    /// Before anything that takes time: who signals its number now may hit somebody else.
+    /// Call this before anything slow: a signal to the old process id could now hit another
+    /// process.
     pub(super) fn is_gone(&self) {
         self.shared.process.send_replace(Process::Gone);
     }
 
-    /// It can be started again when this returns. `and_then`: what is to be written down beside it.
+    /// Records an exit, then calls `and_then` for related bookkeeping. The node can be restarted
+    /// when this returns.
     pub(super) fn has_ended(&self, exit: Exit, and_then: impl FnOnce()) {
         let Exit { code, signal } = exit;
         // A closed history ends the run elsewhere.
@@ -174,7 +178,7 @@ impl Life {
         self.shared.process.send_replace(Process::Down(Some(exit)));
     }
 
-    /// How the process ended; `None` if it did not within `deadline`.
+    /// Waits for the process to exit. Returns `None` if it does not within `deadline`.
     pub(super) async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
         let mut process = self.shared.process.subscribe();
         let down = process.wait_for(|process| matches!(process, Process::Down(Some(_))));
@@ -184,7 +188,8 @@ impl Life {
         }
     }
 
-    /// Whether it answers or has ended; `None`: neither within `deadline`.
+    /// Returns true once the process responds, false if it exits, and `None` if neither happens
+    /// within `deadline`.
     pub(super) async fn wait_ready(&self, deadline: Duration) -> Option<bool> {
         let mut process = self.shared.process.subscribe();
         let settled = process.wait_for(|process| matches!(process, Process::Down(_) | Process::Up { ready: true, .. }));
@@ -192,7 +197,7 @@ impl Life {
         Some(settled.is_ok_and(|process| matches!(*process, Process::Up { .. })))
     }
 
-    /// From its first answer on, a node counts as healthy.
+    /// A node counts as healthy from its first response.
     async fn wait_for_answer(self, pid: u32) {
         while self.process() == (Process::Up { pid, ready: false }) {
             if ask_status(self.admin()).await.is_some() {
@@ -218,7 +223,8 @@ impl Life {
     }
 }
 
-/// Than who answered first, so long ago.
+/// Whether a process with this uptime started after the first response, which was `answered_for`
+/// ago.
 fn is_younger(uptime_ms: u64, answered_for: Duration) -> bool {
     u128::from(uptime_ms + limits::CLOCK_SLACK_MS) < answered_for.as_millis()
 }
@@ -228,9 +234,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_is_younger_than_the_first_answer_is_another() {
+    fn process_younger_than_first_response_was_restarted() {
         let answered_for = Duration::from_secs(60);
-        assert!(is_younger(50_000, answered_for), "somebody else started it");
+        assert!(is_younger(50_000, answered_for), "it was restarted externally");
         assert!(!is_younger(60_000, answered_for) && !is_younger(59_500, answered_for) && !is_younger(90_000, answered_for));
     }
 }

@@ -1,4 +1,4 @@
-//! The program that the nodes run: where it is, and what it says of its build.
+//! The node binary: its location, its environment and its version.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -9,15 +9,15 @@ use tokio::process::Command;
 
 use crate::limits;
 
-/// Of a node's environment: which deliberate defect it is to have, if its build has them (feature `planted-bugs`).
+/// The environment variable that selects a planted bug, in a build with `planted-bugs`.
 pub const PLANTED_BUG_VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 
-/// How a node's process is made.
+/// The binaries with which nodes are started.
 #[derive(Debug, Clone)]
 pub struct Binaries {
     /// `stampede`
     pub node: PathBuf,
-    /// None: as the tool's own environment has it.
+    /// With `None`, nodes inherit the setting from the tool's environment.
     pub planted_bug: Option<u8>,
     /// This tool, for its `watchdog` command.
     pub tool: PathBuf,
@@ -29,33 +29,33 @@ impl Binaries {
         Self { node, planted_bug: None, tool }
     }
 
-    /// The tool as a shell must call it for nodes to have the defect that they have now.
+    /// The shell command for this tool, prefixed with the current planted bug, if any.
     #[must_use]
     pub fn tool_call(&self) -> String {
         let bug = self.planted_bug.map(|number| number.to_string()).or_else(|| std::env::var(PLANTED_BUG_VARIABLE).ok());
         bug.map(|bug| format!("{PLANTED_BUG_VARIABLE}={bug} ")).unwrap_or_default() + "stampede-chaos"
     }
 
-    /// Repeats a run with these nodes. `scenario`: its name or its file.
+    /// The command that repeats a run with these nodes. `scenario` is a name or a file.
     #[must_use]
     pub fn run_command(&self, scenario: impl Display, seed: u64) -> String {
         format!("{} run {scenario} --seed {seed} --node-binary {}", self.tool_call(), self.node.display())
     }
 
-    /// A call of the node's program.
+    /// A command that runs the node binary.
     pub(super) fn node_command(&self) -> Command {
         let mut command = Command::new(&self.node);
-        // As its service and its image have it.
+        // The same setting as in the systemd unit and the container image.
         command.env("MIMALLOC_PURGE_DELAY", "60000");
         command.envs(self.planted_bug.map(|number| (PLANTED_BUG_VARIABLE, number.to_string())));
         command
     }
 }
 
-/// In what a program says of its build, if a drill can control it from within.
+/// Appears in the version text of a build with `drill-controls`.
 pub const DRILL_CONTROLS: &str = "DRILL-CONTROLS";
 
-/// What the node's program says of its build, on one line.
+/// The version text of the node binary, on one line.
 pub async fn node_version(binaries: &Binaries) -> String {
     let asked = binaries.node_command().arg("version").stdin(Stdio::null()).kill_on_drop(true).output();
     match tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await {
@@ -68,19 +68,19 @@ pub async fn node_version(binaries: &Binaries) -> String {
     }
 }
 
-/// The node's program: as told, else beside this tool, else where a build puts it.
+/// Finds the node binary: at `given` if set, otherwise next to this tool or in the build directory.
 ///
 /// # Errors
-/// There is none.
-pub fn find_node_binary(told: Option<&Path>, tool: &Path) -> anyhow::Result<PathBuf> {
-    let candidates = match told {
+/// The binary does not exist.
+pub fn find_node_binary(given: Option<&Path>, tool: &Path) -> anyhow::Result<PathBuf> {
+    let candidates = match given {
         Some(path) => vec![path.to_owned()],
         None => vec![tool.with_file_name("stampede"), PathBuf::from("target/debug/stampede")],
     };
     match candidates.iter().find(|path| path.is_file()) {
         Some(path) => path.canonicalize().with_context(|| format!("resolving {}", path.display())),
         None => bail!(
-            "no node program: looked for {}; build it, or name it with --node-binary",
+            "node binary not found at {}; build it, or pass --node-binary",
             candidates.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ")
         ),
     }

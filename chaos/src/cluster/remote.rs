@@ -1,7 +1,8 @@
-//! A cluster that runs already, as a [`ClusterFile`] tells of it: nothing of it is started or stopped by the tool but by a fault.
+//! Attachment to the external cluster of a [`ClusterFile`]. The tool starts and stops its nodes
+//! only as part of a fault.
 //!
-//! The judge replays the log from its first entry, and takes whatever it has not seen sent for the system's own doing: so the ledger
-//! must be empty, and the log whole.
+//! The checker replays the log from its first entry, and blames the system for anything that the
+//! tool did not send. The ledger must therefore be empty, and the log complete.
 
 use std::collections::BTreeSet;
 
@@ -20,14 +21,14 @@ use crate::proto::admin::{GetStatusResponse, InitRequest, ListSeriesRequest, Nod
 use crate::scenario::Scenario;
 
 impl Cluster {
-    /// Finds the nodes and asks none of them yet.
+    /// Creates handles to the nodes without contacting them.
     ///
     /// # Errors
-    /// A file that cannot be written, or the watchdog that cannot be started.
+    /// A file cannot be written, or the watchdog cannot be started.
     pub fn attach(file: &ClusterFile, tool: &std::path::Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
         let root = folder.root().canonicalize()?;
-        std::fs::write(root.join("cluster.toml"), &file.text).context("keeping the cluster file")?;
-        let journal = Journal::create(&root).context("making the undo journal")?;
+        std::fs::write(root.join("cluster.toml"), &file.text).context("saving a copy of the cluster file")?;
+        let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog = Watchdog::start(tool, &root, Some(&file.path)).context("starting the watchdog")?;
         let runner = Runner { printed: root.join("commands.log"), journal };
         let node = |found: &FoundNode| {
@@ -48,10 +49,11 @@ impl Cluster {
         })
     }
 
-    /// Makes a cluster of the nodes if they are none yet, and waits for a leader.
+    /// Initialises the cluster if it is not formed yet, and waits for a leader.
     ///
     /// # Errors
-    /// A node does not answer or is another, the cluster has other members, or it was used already.
+    /// A node does not respond or has a different id, the cluster has other members, or it has
+    /// already been used.
     pub(super) async fn join(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
             node.was_found()?;
@@ -60,50 +62,51 @@ impl Cluster {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
         let statuses = self.statuses().await;
-        ensure!(statuses.len() == self.nodes.len(), "only {} of {} nodes answer", statuses.len(), self.nodes.len());
+        ensure!(statuses.len() == self.nodes.len(), "only {} of {} nodes respond", statuses.len(), self.nodes.len());
         for (id, status) in &statuses {
             let said = status.node_id;
-            ensure!(said == u64::from(*id), "the node at the admin address of node {id} says that it is node {said}");
+            ensure!(said == u64::from(*id), "the node at the admin address of node {id} reports id {said}");
         }
-        let first = self.nodes.first().context("a cluster has at least one node")?;
+        let first = self.nodes.first().context("the cluster has no nodes")?;
         if statuses.iter().all(|(_, status)| status.role() == WireRole::Uninitialized) {
             let init = first.admin().init(InitRequest { cluster_name: self.name.clone() }).await;
-            init.with_context(|| format!("Init of node {}", first.id()))?;
+            init.with_context(|| format!("calling Init on node {}", first.id()))?;
         }
         let led = tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await;
         let (leader, _) = led.with_context(|| format!("no leader within {} s", limits::FORM_DEADLINE.as_secs()))?;
         let leader = self.node(leader);
-        let status = leader.status().await.with_context(|| format!("node {} does not answer", leader.id()))?;
-        let listed = leader.admin().list_series(ListSeriesRequest {}).await.context("asking for the series")?.into_inner();
+        let status = leader.status().await.with_context(|| format!("node {} does not respond", leader.id()))?;
+        let listed = leader.admin().list_series(ListSeriesRequest {}).await.context("listing the series")?.into_inner();
         let series: Vec<String> = listed.series.into_iter().map(|series| series.series_code).collect();
         ensure_members(&status, &self.nodes.iter().map(|node| u64::from(node.id())).collect())?;
         ensure_unused(&status, &series, scenario)
     }
 
-    /// Nobody sees the ends of processes elsewhere: that one was started behind the tool's back shows in how old it is.
+    /// Reports nodes that something other than the tool restarted. The tool cannot see a remote
+    /// process exit, so it infers this from the uptime.
     pub async fn started_by_others(&self) -> Vec<String> {
         let statuses = self.statuses().await;
         let another = statuses.into_iter().filter(|(id, status)| self.node(*id).is_another(status.uptime_ms));
-        another.map(|(id, _)| format!("node {id} ended and was started again, and not by this tool")).collect()
+        another.map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool")).collect()
     }
 }
 
-/// A member that the tool does not know is scanned by nobody.
-fn ensure_members(status: &GetStatusResponse, told: &BTreeSet<u64>) -> anyhow::Result<()> {
+/// A member that the tool does not know would never be scanned.
+fn ensure_members(status: &GetStatusResponse, listed: &BTreeSet<u64>) -> anyhow::Result<()> {
     let members: BTreeSet<u64> = status.members.iter().map(|member| member.node_id).collect();
-    ensure!(members == *told, "the cluster's members are {members:?}, and those of the cluster file {told:?}");
+    ensure!(members == *listed, "the cluster's members are {members:?}, but the cluster file lists {listed:?}");
     Ok(())
 }
 
 fn ensure_unused(status: &GetStatusResponse, series: &[String], scenario: &Scenario) -> anyhow::Result<()> {
-    const WHY: &str = "the judge needs the whole history, so a drill takes a cluster whose ledger is empty";
+    const WHY: &str = "the checker needs the whole history, so use a cluster with an empty ledger";
     if let Some(there) = scenario.traffic.series.iter().find(|one| series.contains(&one.code)) {
-        bail!("series {} of the scenario is there already: {WHY}", there.code);
+        bail!("series {} of the scenario already exists: {WHY}", there.code);
     }
-    ensure!(series.is_empty(), "the ledger has series already ({}): {WHY}", series.join(", "));
+    ensure!(series.is_empty(), "the ledger already has series ({}): {WHY}", series.join(", "));
     let totals = status.totals.unwrap_or_default();
-    ensure!(totals.received_idr == 0, "money was received already ({} IDR): {WHY}", totals.received_idr);
-    ensure!(totals.policy_version == 0, "a policy is set already (version {}): {WHY}", totals.policy_version);
+    ensure!(totals.received_idr == 0, "the ledger has already received money ({} IDR): {WHY}", totals.received_idr);
+    ensure!(totals.policy_version == 0, "a policy is already set (version {}): {WHY}", totals.policy_version);
     ensure!(status.purged_index == 0, "the log is purged up to index {}: {WHY}", status.purged_index);
     Ok(())
 }
@@ -114,7 +117,7 @@ mod tests {
     use crate::proto::admin::{Member, Totals};
 
     #[test]
-    fn a_cluster_that_was_used_already_is_refused_and_it_is_told_what_is_there() {
+    fn used_cluster_is_rejected_with_reason() {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let status = |received_idr, policy_version, purged_index| GetStatusResponse {
             totals: Some(Totals { received_idr, policy_version, ..Totals::default() }),
@@ -126,20 +129,20 @@ mod tests {
             ensure_unused(&status, &series, &scenario).map_err(|error| error.to_string())
         };
         assert_eq!(refused(status(0, 0, 0), &[]), Ok(()));
-        for (status, series, told) in [
-            (status(0, 0, 0), &["ZZ9", "EM1"][..], "series EM1 of the scenario is there already"),
-            (status(0, 0, 0), &["ZZ9"][..], "has series already (ZZ9)"),
-            (status(5, 0, 0), &[][..], "money was received already (5 IDR)"),
-            (status(0, 1, 0), &[][..], "a policy is set already"),
+        for (status, series, expected) in [
+            (status(0, 0, 0), &["ZZ9", "EM1"][..], "series EM1 of the scenario already exists"),
+            (status(0, 0, 0), &["ZZ9"][..], "already has series (ZZ9)"),
+            (status(5, 0, 0), &[][..], "already received money (5 IDR)"),
+            (status(0, 1, 0), &[][..], "a policy is already set"),
             (status(0, 0, 7), &[][..], "purged up to index 7"),
         ] {
             let error = refused(status, series).unwrap_err();
-            assert!(error.contains(told) && error.contains("the whole history"), "{error}");
+            assert!(error.contains(expected) && error.contains("the whole history"), "{error}");
         }
     }
 
     #[test]
-    fn a_member_that_the_file_does_not_tell_of_is_told() {
+    fn member_missing_from_file_is_reported() {
         let member = |node_id| Member { node_id, ..Member::default() };
         let status = GetStatusResponse { members: vec![member(1), member(2), member(3)], ..GetStatusResponse::default() };
         assert!(ensure_members(&status, &[1, 2, 3].into()).is_ok());

@@ -1,4 +1,4 @@
-//! What happens to the clocks of nodes. A process that ends has the machine's clock again.
+//! Clock faults. A restarted process has the machine's clock again.
 
 use anyhow::ensure;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -10,12 +10,12 @@ use crate::limits;
 use crate::scenario::{FaultKind, Span};
 
 impl Strike<'_> {
-    /// Landed: the node says that its clock is set.
+    /// Takes effect when the node confirms the change.
     pub(super) async fn wrong_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let wrong = self.wrong_clock();
         let mut hit = Vec::new();
         for target in targets {
-            // One that does not answer in this moment is not hit.
+            // A node that does not respond now is skipped.
             if self.cluster.node(target.node).set_clock(wrong).await.is_ok() {
                 self.note(FaultStage::Injected, *target)?;
                 self.note(FaultStage::Effective, *target)?;
@@ -28,13 +28,13 @@ impl Strike<'_> {
             strobe(&nodes, wrong, end).await;
         }
         sleep_until(end).await;
-        // Of one that was not heard to set it, nobody knows whether it did.
+        // Reset every target: one that did not confirm the change may still have applied it.
         for target in targets {
             let node = self.cluster.node(target.node);
             let is_right = || async { node.set_clock(Clock::RIGHT).await.is_ok() };
             ensure!(
                 until(limits::READY_DEADLINE, is_right).await,
-                NotThere(format!("the clock of node {} stays wrong", node.id()))
+                NotThere(format!("failed to reset the clock of node {}", node.id()))
             );
         }
         for target in &hit {
@@ -61,8 +61,8 @@ async fn strobe(nodes: &[&Node], wrong: Clock, end: Instant) {
         }
         sleep(limits::STROBE_INTERVAL).await;
         for node in nodes {
-            // One that ended meanwhile has the machine's clock.
-            let _ended = node.set_clock(clock).await;
+            // A node that has exited meanwhile has the machine's clock again.
+            let _exited = node.set_clock(clock).await;
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Links that are cut by commands, between nodes that the tool did not start.
+//! Partitions of an external cluster, made with the commands of its cluster file.
 
 use anyhow::Context;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -12,9 +12,10 @@ use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;
 
 impl Strike<'_> {
-    /// The tool does not see what the links carry. Landed: a node hears no leader any more, or the term is another.
+    /// The tool cannot see the traffic, so this takes effect when a node has lost its leader or the
+    /// term has changed.
     pub(super) async fn cut_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let links = self.cluster.links().context("the cluster file has no commands for links")?;
+        let links = self.cluster.links().context("the cluster file has no commands.cut and commands.heal")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         let directions: Vec<Direction> =
             partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
@@ -24,8 +25,8 @@ impl Strike<'_> {
         for target in targets {
             self.note(FaultStage::Injected, *target)?;
         }
-        let has_landed = until(lasts, || async { is_felt(&self.cluster.statuses().await, term) }).await;
-        if has_landed {
+        let took_effect = until(lasts, || async { is_felt(&self.cluster.statuses().await, term) }).await;
+        if took_effect {
             for target in targets {
                 self.note(FaultStage::Effective, *target)?;
             }
@@ -43,7 +44,7 @@ impl Strike<'_> {
         for target in targets {
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 }
 
@@ -56,11 +57,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cut_is_felt_by_who_hears_no_leader_or_has_another() {
+    fn partition_is_visible_as_lost_leader_or_new_term() {
         let status = |hears_leader, term| (1, GetStatusResponse { hears_leader, term, ..GetStatusResponse::default() });
         assert!(!is_felt(&[status(true, 3), status(true, 3)], 3));
         assert!(is_felt(&[status(true, 3), status(false, 3)], 3));
         assert!(is_felt(&[status(true, 3), status(true, 4)], 3));
-        assert!(!is_felt(&[status(true, 3)], 3), "an answer may be late");
+        assert!(!is_felt(&[status(true, 3)], 3), "a response may be late");
     }
 }

@@ -1,5 +1,7 @@
-//! What a disk that turns bits over does to a node: it must notice, say so with its own exit code, and end. A last write that is
-//! half there is no damage: nobody was told of it, and the node must go on.
+//! Disk corruption: bit flips and torn writes.
+//!
+//! A node must detect a bit flip and exit with the code for corruption. A torn last write is not
+//! corruption: it was never acknowledged, and the node must carry on.
 
 use std::path::PathBuf;
 
@@ -14,14 +16,14 @@ use crate::host::bit_flip::{Damage, tear};
 use crate::limits;
 use crate::scenario::FaultKind;
 
-/// The protocol's own: what is on a node's disk is damaged (`cluster-config/README.md`).
+/// The node's exit code for corrupt data on its disk (`docs/cli.md`).
 const STORAGE_CORRUPT: i32 = 21;
 
 impl Strike<'_> {
-    /// The node is killed, its files are damaged, and it is started. Landed: it refused them, at the start or when they were read. What
-    /// is damaged and never read was nobody's.
+    /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the
+    /// files, at start-up or on reading them. Corrupt bytes that are never read were not in use.
     pub(super) async fn damage(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
             if !kill(node).await? {
@@ -38,12 +40,12 @@ impl Strike<'_> {
             let ended = self.reads_all(node).await?;
             if ended.is_some_and(|exit| exit.code == Some(STORAGE_CORRUPT)) {
                 self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
+                took_effect = true;
                 sleep(self.fault.lasts()).await;
             } else if let Some(exit) = ended {
                 let (fault, node) = (self.fault.number, target.node);
                 problems
-                    .push(format!("fault {fault}: node {node} was damaged and ended with {exit}, not with {STORAGE_CORRUPT}"));
+                    .push(format!("fault {fault}: node {node} exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}"));
             }
             damage.turn_over()?;
             if ended.is_some() {
@@ -51,7 +53,7 @@ impl Strike<'_> {
             }
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
     pub(super) async fn tear_log(&self, target: Target) -> anyhow::Result<bool> {
@@ -68,17 +70,17 @@ impl Strike<'_> {
         Ok(true)
     }
 
-    /// And whether its write-ahead log is synced.
+    /// The directory of the database to corrupt, and whether its write-ahead log is synced.
     fn database(&self, node: &Node) -> anyhow::Result<(PathBuf, bool)> {
         if self.fault.kind == FaultKind::FlipLogFollower {
             return Ok((node.data()?.join("log"), true));
         }
         let ledger = node.data()?.join("ledger");
-        let current = std::fs::read_to_string(ledger.join("CURRENT")).context("which generation of the ledger is in use")?;
+        let current = std::fs::read_to_string(ledger.join("CURRENT")).context("reading the ledger's current generation")?;
         Ok((ledger.join(current.trim()), false))
     }
 
-    /// Starts it, and has it show all that it holds. How it ended, if it did by that.
+    /// Starts the node and makes it read all its data. Returns its exit, if it exited.
     async fn reads_all(&self, node: &Node) -> anyhow::Result<Option<Exit>> {
         node.start().await?;
         node.will_end();

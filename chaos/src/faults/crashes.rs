@@ -1,4 +1,5 @@
-//! Processes that end between two steps of their own work, named points of their code: `src/storage/crash_point.rs` of the system.
+//! Precisely timed crashes: at a crash point, during a snapshot install or a leadership transfer,
+//! and during start-up. The node defines its crash points in `src/storage/crash_point.rs`.
 
 use std::time::Duration;
 
@@ -15,15 +16,16 @@ use crate::limits;
 use crate::proto::admin::TransferLeaderRequest;
 use crate::scenario::CrashPoint;
 
-/// Of the abort at a crash point.
+/// The signal with which a process aborts at a crash point.
 const SIGABRT: i32 = 6;
 
-/// Of a hand-over, the part in which its leader is killed: the other is asked, and stands for election.
+/// The part of a leadership transfer in which the leader is killed: the successor is asked, and
+/// starts an election.
 const HANDOVER_US: u32 = 1_500;
-/// Between two looks whether one has begun.
+/// How often to check whether the transfer has begun.
 const HANDOVER_LOOK_PAUSE: Duration = Duration::from_micros(100);
 
-/// While a snapshot is taken over: received, verified, switched to.
+/// The steps of a snapshot install: received, verified, switched to.
 const OF_AN_INSTALL: [CrashPoint; 3] = [
     CrashPoint::named("snapshot.receive.before_finish"),
     CrashPoint::named("snapshot.install.before_switch"),
@@ -31,40 +33,42 @@ const OF_AN_INSTALL: [CrashPoint; 3] = [
 ];
 
 impl Strike<'_> {
-    /// Landed: the process aborted there. One that does not come by in time is killed, and nothing has landed.
+    /// Takes effect when the process aborts at the crash point. A process that does not reach it in
+    /// time is killed, which does not count.
     pub(super) async fn crash(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let point = self.fault.parameters.point.context("the plan has no point for this fault")?;
-        let mut has_landed = false;
+        let point = self.fault.parameters.point.context("the plan has no crash point for this fault")?;
+        let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
             if node.arm(Some(point)).await.is_err() {
                 node.will_go_on();
                 if !node.is_running() {
-                    problems.push(format!("node {} ended by itself before it could be armed", target.node));
+                    problems.push(format!("node {} exited unexpectedly before its crash point could be armed", target.node));
                     node.start().await?;
                 }
                 continue;
             }
             self.note(FaultStage::Injected, *target)?;
             if point.is_of_snapshots() {
-                // Its answer comes, or the process ends first.
+                // The process may abort before it responds.
                 let _aborted = node.trigger_snapshot().await;
             }
             if aborts(node, point, limits::CRASH_POINT_REACHED).await? {
                 self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
+                took_effect = true;
             }
             sleep(self.fault.lasts()).await;
             node.start().await?;
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// The node is away until only a snapshot can help it, and then aborts at each step of taking it over. Landed: at every one.
+    /// Keeps the node down until it needs a snapshot, then aborts it at each step of the install.
+    /// Takes effect when it has aborted at all of them.
     pub(super) async fn interrupt_install(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
             let Some(status) = node.status().await else { continue };
@@ -72,7 +76,7 @@ impl Strike<'_> {
                 continue;
             }
             self.note(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
+            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
             sleep(self.fault.lasts()).await;
             let mut interrupted = self.until_purged(status.last_log_index).await;
             for point in OF_AN_INSTALL {
@@ -83,20 +87,21 @@ impl Strike<'_> {
             }
             if interrupted {
                 self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
+                took_effect = true;
             }
             node.start().await?;
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// All others have purged their logs beyond `index`: what follows it is only in snapshots.
+    /// Waits until all other nodes have purged their logs beyond `index`, so that only a snapshot
+    /// has the next entries.
     async fn until_purged(&self, index: u64) -> bool {
         let running = || self.cluster.nodes().iter().filter(|node| node.is_running());
         until(limits::PURGED_WITHIN, || async {
             for node in running() {
-                let _next_look_tries_again = node.trigger_snapshot().await;
+                let _next_poll_retries = node.trigger_snapshot().await;
             }
             let statuses = self.cluster.statuses().await;
             !statuses.is_empty() && statuses.iter().all(|(_, status)| status.purged_index > index)
@@ -104,12 +109,13 @@ impl Strike<'_> {
         .await
     }
 
-    /// SIGKILL to a leader that is handing its office over. Landed: it had logged that it had begun, and not answered that it was done.
+    /// Kills the leader during a leadership transfer. Takes effect if it had logged the start of
+    /// the transfer, and not yet reported it complete.
     pub(super) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let mut admin = node.admin();
         let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
-        // The runtime's timers count in milliseconds, and a hand-over has few.
+        // The runtime's timers have millisecond resolution, and a transfer takes only a few.
         let has_begun = block_in_place(|| self.until_handover_is_under_way(node, target.term, || handing_over.is_finished()))?;
         let is_in_the_middle = has_begun && !handing_over.is_finished();
         handing_over.abort();
@@ -117,7 +123,7 @@ impl Strike<'_> {
             return Ok(false);
         }
         self.note(FaultStage::Injected, target)?;
-        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
+        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
         if is_in_the_middle {
             self.note(FaultStage::Effective, target)?;
         }
@@ -127,7 +133,8 @@ impl Strike<'_> {
         Ok(is_in_the_middle)
     }
 
-    /// Blocks until a drawn moment after the node has logged its beginning. False: it did not.
+    /// Blocks until a random moment after the node has logged the start of the transfer. Returns
+    /// false if it never did.
     fn until_handover_is_under_way(&self, node: &Node, term: u64, is_answered: impl Fn() -> bool) -> anyhow::Result<bool> {
         let end = Instant::now() + limits::HANDOVER_BEGUN;
         while !says_handover_has_begun(&node.last_words()?, term) {
@@ -140,57 +147,62 @@ impl Strike<'_> {
         Ok(true)
     }
 
-    /// Landed: a process was killed that had not answered yet, as it read its logs or wrote them anew.
+    /// Takes effect when a process is killed before its first response, while it reads or rewrites
+    /// its logs.
     pub(super) async fn crash_loop(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         if !kill(node).await? {
             return Ok(false);
         }
         self.note(FaultStage::Injected, target)?;
-        let mut dice = ChaCha8Rng::seed_from_u64(self.fault.choice.into());
-        let (end, mut has_landed) = (Instant::now() + self.fault.lasts(), false);
+        let mut rng = ChaCha8Rng::seed_from_u64(self.fault.choice.into());
+        let (end, mut took_effect) = (Instant::now() + self.fault.lasts(), false);
         while Instant::now() < end {
             node.start().await?;
-            let is_starting = node.wait_ready(dice.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();
+            let is_starting = node.wait_ready(rng.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();
             ensure!(
                 kill(node).await?,
-                NotThere(format!("fault {}: node {} ended as it started", self.fault.number, target.node))
+                NotThere(format!("fault {}: node {} exited during start-up", self.fault.number, target.node))
             );
-            if is_starting && !std::mem::replace(&mut has_landed, true) {
+            if is_starting && !std::mem::replace(&mut took_effect, true) {
                 self.note(FaultStage::Effective, target)?;
             }
         }
         node.start().await?;
         self.until_there(target).await?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 }
 
 /// `cluster-config/monitoring/log.md` has the event.
-fn says_handover_has_begun(last_words: &str, term: u64) -> bool {
-    let mut lines = last_words.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+fn says_handover_has_begun(log_tail: &str, term: u64) -> bool {
+    let mut lines = log_tail.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     lines.any(|line| line["event"] == "hand_over_begun" && line["term"] == term)
 }
 
-/// Others abort too: at a crash point a process says last of all where it is. (What an earlier one said stands before the lines with
-/// which this one began.)
-fn says_where(last_words: &str, point: CrashPoint) -> bool {
+/// Distinguishes a crash point from other aborts: the process logs the point just before it exits.
+/// An earlier process's message precedes this one's start-up lines.
+fn says_where(log_tail: &str, point: CrashPoint) -> bool {
     const LINES: usize = 3;
     let said = format!("crash point {}", point.name());
-    last_words.lines().rev().take(LINES).any(|line| line == said)
+    log_tail.lines().rev().take(LINES).any(|line| line == said)
 }
 
-/// The process is gone when it returns: whether by its own abort.
+/// Returns whether the process aborted at `point`. The process is gone either way.
 async fn aborts(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Result<bool> {
     let end = Instant::now() + within;
     while Instant::now() < end {
         match node.wait_down(LOOK_PAUSE).await {
             Some(Exit { signal: Some(SIGABRT), .. }) if says_where(&node.last_words()?, point) => return Ok(true),
-            Some(exit) => return Err(NotThere(format!("node {} was to abort and ended with {exit}", node.id())).into()),
+            Some(exit) => {
+                return Err(
+                    NotThere(format!("node {} exited with {exit} instead of aborting at its crash point", node.id())).into()
+                );
+            }
             None => {}
         }
     }
-    // It may have come by in this moment.
+    // It may have reached the point just now.
     kill(node).await?;
     Ok(false)
 }
@@ -200,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_handover_of_an_earlier_term_is_not_the_one_that_is_waited_for() {
+    fn handover_of_earlier_term_is_ignored() {
         let words = concat!(
             "end of a line\"}\n",
             r#"{"event":"hand_over_begun","term":4,"to":2}"#,
@@ -211,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn an_abort_is_a_crash_points_only_if_the_process_said_so_last() {
+    fn abort_counts_only_if_crash_point_was_logged_last() {
         let point = CrashPoint::named("log.append.before_done");
         let armed = "WARN a drill armed a crash point point=\"log.append.before_done\"\n";
         let started = "INFO a\nINFO b\nINFO c\nINFO d\n";

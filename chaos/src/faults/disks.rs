@@ -1,4 +1,4 @@
-//! What happens to the disks of nodes, and to the nodes by it.
+//! Disk faults: power cuts, stalls, I/O errors, and full or low disks.
 
 use anyhow::Context;
 use tokio::task::block_in_place;
@@ -12,10 +12,10 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;
 
-/// The protocol's own: reading, writing or syncing a node's disk failed (`cluster-config/README.md`).
+/// The node's exit code for a failed read, write or sync (`docs/cli.md`).
 pub(super) const STORAGE_IO: i32 = 20;
 
-/// A leader with a low disk leads no more; where all disks are low, no new order is let in.
+/// A leader with low disk space steps down. If all disks are low, new orders are rejected.
 fn acts_on_low_disks(kind: FaultKind, status: &GetStatusResponse) -> bool {
     let leads = wire::node_role(status.role) == NodeRole::Leader;
     status.disk_low && if kind == FaultKind::LowDiskAll { status.refuses_new_orders } else { !leads }
@@ -24,20 +24,21 @@ fn acts_on_low_disks(kind: FaultKind, status: &GetStatusResponse) -> bool {
 impl Strike<'_> {
     fn disk_of(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
         let node = self.cluster.node(target.node);
-        Ok((node, node.disk().context("the scenario's faults need disks of the tool's own")?))
+        Ok((node, node.disk().context("this fault needs a disk that the tool created")?))
     }
 
-    /// All of them at one moment, as in one rack. A disk goes when nobody is left to be told what it did not keep ([`Disk::cut_power`]).
+    /// Cuts the power of all targets at once, as in one rack. Each process is killed first, so that
+    /// it cannot acknowledge a write that its disk loses ([`Disk::cut_power`]).
     pub(super) async fn cut_power(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             let (node, _) = self.disk_of(*target)?;
             node.will_end();
             self.note(FaultStage::Injected, *target)?;
-            let _ended = node.kill().await?;
+            let _exited = node.kill().await?;
         }
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", target.node))?;
+            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
             disk.cut_power()?;
             self.note(FaultStage::Effective, *target)?;
         }
@@ -45,7 +46,7 @@ impl Strike<'_> {
         Ok(true)
     }
 
-    /// It stands still from the moment that the system says so.
+    /// Takes effect as soon as the kernel reports the file system frozen.
     pub(super) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.freeze(self.fault.lasts())?;
@@ -79,7 +80,7 @@ impl Strike<'_> {
         Ok(true)
     }
 
-    /// A node must notice, and end by itself.
+    /// The node must detect the failure and exit by itself.
     pub(super) async fn fail_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
@@ -87,24 +88,24 @@ impl Strike<'_> {
             disk.fail()?;
             self.note(FaultStage::Injected, *target)?;
         }
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
             let exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
             if matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. })) {
                 self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
+                took_effect = true;
                 continue;
             }
             problems.push(self.ended_otherwise(*target, exit));
             kill(node).await?;
         }
         self.start_on_what_is_kept(targets).await?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// A node lives on what it took of its disk before. Landed: it wanted more, and has ended by itself. One that has not after half
-    /// of the time is asked for a snapshot, which takes more.
+    /// Takes effect when the node has used up its preallocated space and exited by itself. A node
+    /// that survives half of the time is asked for a snapshot, which needs more space.
     pub(super) async fn fill_disk(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let (node, disk) = self.disk_of(target)?;
         node.will_end();
@@ -114,11 +115,11 @@ impl Strike<'_> {
         let mut exit = node.wait_down(half).await;
         if exit.is_none() {
             disk.fill()?;
-            let _ends_by_it = timeout_at(end, node.trigger_snapshot()).await;
+            let _may_exit = timeout_at(end, node.trigger_snapshot()).await;
             exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
         }
-        let has_landed = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));
-        if has_landed {
+        let took_effect = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));
+        if took_effect {
             self.note(FaultStage::Effective, target)?;
         } else {
             problems.push(self.ended_otherwise(target, exit));
@@ -128,17 +129,17 @@ impl Strike<'_> {
         disk.make_room()?;
         node.start().await?;
         self.until_there(target).await?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// Nobody may end by it: what is left is enough for what goes on.
+    /// No node may exit, because the remaining space suffices for the work that continues.
     pub(super) async fn lower_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.leave(limits::LOW_DISK_BYTES)?;
             self.note(FaultStage::Injected, *target)?;
         }
         let kind = self.fault.kind;
-        let mut has_landed = true;
+        let mut took_effect = true;
         for target in targets {
             let node = self.cluster.node(target.node);
             let acts = || async { node.status().await.is_some_and(|status| acts_on_low_disks(kind, &status)) };
@@ -146,9 +147,9 @@ impl Strike<'_> {
                 self.note(FaultStage::Effective, *target)?;
                 continue;
             }
-            has_landed = false;
+            took_effect = false;
             let (fault, within) = (self.fault.number, limits::DISK_LOW_NOTICED);
-            problems.push(format!("fault {fault} ({}): node {} did not act on it within {within:?}", kind.name(), target.node));
+            problems.push(format!("fault {fault} ({}): node {} did not react within {within:?}", kind.name(), target.node));
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
@@ -157,16 +158,17 @@ impl Strike<'_> {
         for target in targets {
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
     fn ended_otherwise(&self, target: Target, exit: Option<Exit>) -> String {
-        let how = exit.map_or("did not end".to_owned(), |exit| format!("ended with {exit}"));
+        let how = exit.map_or("did not exit".to_owned(), |exit| format!("exited with {exit}"));
         let (fault, kind, node) = (self.fault.number, self.fault.kind.name(), target.node);
-        format!("fault {fault} ({kind}): node {node} {how}, not with exit code {STORAGE_IO}")
+        format!("fault {fault} ({kind}): node {node} {how}; expected exit code {STORAGE_IO}")
     }
 
-    /// After as long as the fault lasts.
+    /// Unmounts the disks, waits for the fault's duration, and restarts the nodes on the data that
+    /// survived.
     async fn start_on_what_is_kept(&self, targets: &[Target]) -> anyhow::Result<()> {
         for target in targets {
             self.disk_of(*target)?.1.unmount()?;
@@ -190,7 +192,7 @@ mod tests {
     use crate::proto::admin::NodeRole as WireRole;
 
     #[test]
-    fn a_low_disk_is_acted_on_by_giving_up_the_lead_or_where_all_are_low_by_refusing_orders() {
+    fn low_disk_leads_to_step_down_or_rejected_orders() {
         let status = |role: WireRole, disk_low, refuses_new_orders| GetStatusResponse {
             role: role.into(),
             disk_low,

@@ -1,7 +1,7 @@
-//! `guards.quorum_margin`: whether what is about to fire leaves nodes enough.
+//! The `guards.quorum_margin` check, which refuses faults that would leave too few nodes.
 //!
-//! Counted is what the nodes themselves say in that moment, not what the plan expects: one that is still coming back, or has lost its
-//! leader, is none that a majority can do without.
+//! It counts the nodes that are healthy by their own current status, not those that the plan
+//! expects. A node that is still restarting, or has lost its leader, does not count.
 
 use std::collections::BTreeSet;
 
@@ -15,29 +15,30 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::Guards;
 
-/// Why they may not fire. A cluster that is not whole is given the time in which a fault waits for its targets.
+/// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
+/// fault waits for its targets.
 pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Aimed<'_>]) -> Option<String> {
     let nodes = u16::try_from(cluster.nodes().len()).ok()?;
     let needed = guards.nodes_left_min(nodes)?;
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
-        let there = there(&cluster.statuses().await);
-        let left = left(&there, aimed);
+        let healthy = there(&cluster.statuses().await);
+        let left = left(&healthy, aimed);
         if left >= usize::from(needed) {
             return None;
         }
-        if there.len() == usize::from(nodes) || Instant::now() >= until {
+        if healthy.len() == usize::from(nodes) || Instant::now() >= until {
             let names: Vec<&str> = aimed.iter().map(|one| one.fault.kind.name()).collect();
-            let (names, there) = (names.join(" and "), there.len());
+            let (names, healthy) = (names.join(" and "), healthy.len());
             return Some(format!(
-                "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({there} are well), {needed} must be left"
+                "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({healthy} healthy); {needed} must remain"
             ));
         }
         sleep(LOOK_PAUSE).await;
     }
 }
 
-/// Those that take part and hear of a leader, or of a majority.
+/// The voters that are not draining and are in contact with a leader, or as leader with a majority.
 fn there(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     let takes_part = |status: &GetStatusResponse| {
         let role = wire::node_role(status.role);
@@ -46,11 +47,11 @@ fn there(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     statuses.iter().filter(|(_, status)| takes_part(status)).map(|(node, _)| *node).collect()
 }
 
-/// How many are left with all of the faults on.
-fn left(there: &BTreeSet<u16>, aimed: &[Aimed<'_>]) -> usize {
+/// How many healthy nodes remain with all the faults active.
+fn left(healthy: &BTreeSet<u16>, aimed: &[Aimed<'_>]) -> usize {
     let takes_away = aimed.iter().filter(|one| one.fault.kind.takes_away());
     let away: BTreeSet<u16> = takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
-    there.difference(&away).count()
+    healthy.difference(&away).count()
 }
 
 #[cfg(test)]
@@ -69,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_hears_no_leader_or_leaves_is_none_to_count_on() {
+    fn leaderless_or_draining_node_is_not_healthy() {
         let statuses = [
             status(1, WireRole::Leader, true, false),
             status(2, WireRole::Follower, true, false),
@@ -82,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn what_faults_take_away_together_is_counted_once_for_each_node() {
+    fn overlapping_faults_count_each_node_once() {
         let fault = |kind| PlannedFault {
             number: 1,
             kind,
@@ -110,10 +111,10 @@ mod tests {
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1])]), 2);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (mute, &[1])]), 2, "one node, twice");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (kill, &[2])]), 1);
-        assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is not well already");
+        assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is already unhealthy");
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 3, "a slow node is there");
+        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 3, "a slow node is available");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[])]), 3, "it found no target");
     }
 }

@@ -1,11 +1,13 @@
-//! Fires the planned faults, and says in the history what each one met.
+//! Fault injection: fires the planned faults, and records each stage in the history.
 //!
-//! One after the other: each is undone before the next one fires, so that no schedule takes the majority away for longer than it
-//! says. Only the faults of one condition may overlap, and those that fire beside another (`schedule`); each of them hurts by other
-//! means than the others ([`crate::scenario::Means`]), so that what undoes one leaves the others on.
+//! Each fault is undone before the next one fires, so no schedule removes the majority for longer
+//! than it states. Only the faults of one condition, and those marked `beside`, may overlap
+//! (`schedule`). They belong to different exclusion groups ([`crate::scenario::Means`]), so undoing
+//! one leaves the others in place.
 //!
-//! A target is found when its fault fires (`target`); of faults that overlap, all when the first one does. A fault that finds
-//! no target, or whose condition never becomes true, is planned in the history and never injected; the judge counts what landed (V20).
+//! A target is chosen when its fault fires (`target`). Overlapping faults choose all their targets
+//! when the first one fires. A fault that finds no target, or whose condition never becomes true,
+//! is recorded as planned and never injected. The checker counts the faults that took effect (V20).
 
 mod clocks;
 mod commands;
@@ -40,10 +42,10 @@ use schedule::Schedule;
 use target::Target;
 pub(crate) use target::nodes_left;
 
-/// Between two looks for an effect.
+/// How often to check for a fault's effect.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
-/// What faults are done to, and where what they meet is kept.
+/// The systems that faults act on, and the files that record the results.
 pub struct Surroundings<'a> {
     pub cluster: &'a Cluster,
     pub provider: &'a Provider,
@@ -51,57 +53,58 @@ pub struct Surroundings<'a> {
     pub log: &'a LogFile,
 }
 
-/// What came of the faults beside what is in the history.
+/// Results of the fault phase that the history does not hold.
 #[derive(Debug, Default)]
 pub struct Injected {
-    /// What a node did not do as it should.
+    /// Descriptions of incorrect node behaviour.
     pub problems: Vec<String>,
-    /// Why a guard did not let one fire; nothing fired after it.
+    /// The reason why a guard refused a fault. Nothing fired after it.
     pub refused: Option<String>,
 }
 
-/// Returns when the last fault is undone, or a guard refused one. Calls `landed` for each that hurt.
+/// Injects the plan's faults, and calls `on_effect` for each that takes effect. Returns when the
+/// last one is undone, or a guard refuses one.
 ///
 /// # Errors
-/// [`NotThere`]: a node does not come up again. Another: the tool could not do its part, a process outlives SIGKILL, or the history
-/// can no longer be written.
+/// [`NotThere`] if a node does not come back. Any other error means that the tool itself failed, a
+/// process survived SIGKILL, or the history can no longer be written.
 pub async fn inject(
     surroundings: Surroundings<'_>,
     plan: &Plan,
     guards: &Guards,
     phase_start: Instant,
-    landed: impl Fn(FaultKind),
+    on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<Injected> {
     let Surroundings { cluster, provider, recorder, log } = surroundings;
-    let strike = |fault| Strike { cluster, provider, recorder, log, fault };
+    let injection = |fault| Strike { cluster, provider, recorder, log, fault };
     let mut injected = Injected::default();
     let mut schedule = Schedule::new(plan, phase_start);
     while let Some(aimed) = schedule.next(cluster).await {
         for one in &aimed {
-            strike(one.fault).announce(&one.targets)?;
+            injection(one.fault).announce(&one.targets)?;
         }
         injected.refused = margin::refusal(cluster, guards, &aimed).await;
         if injected.refused.is_some() {
             return Ok(injected);
         }
-        let strikes = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
+        let injections = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
             let mut problems = Vec::new();
             sleep(one.fires_after).await;
-            if strike(one.fault).carry_out(&one.targets, &mut problems).await? {
-                landed(one.fault.kind);
+            if injection(one.fault).carry_out(&one.targets, &mut problems).await? {
+                on_effect(one.fault.kind);
             }
             anyhow::Ok(problems)
         });
-        injected.problems.extend(try_join_all(strikes).await?.concat());
+        injected.problems.extend(try_join_all(injections).await?.concat());
         schedule.undone(Instant::now());
     }
     for fault in schedule.missed() {
-        strike(fault).announce(&[])?;
+        injection(fault).announce(&[])?;
     }
     Ok(injected)
 }
 
-/// One fault on its way.
+/// The injection of one fault.
 struct Strike<'a> {
     cluster: &'a Cluster,
     provider: &'a Provider,
@@ -124,12 +127,13 @@ impl Strike<'_> {
     }
 
     fn announce(&self, targets: &[Target]) -> anyhow::Result<()> {
-        const NOBODY: Target = Target { node: 0, role: NodeRole::Unknown, term: 0 };
-        let planned = if targets.is_empty() { &[NOBODY] } else { targets };
+        const NO_TARGET: Target = Target { node: 0, role: NodeRole::Unknown, term: 0 };
+        let planned = if targets.is_empty() { &[NO_TARGET] } else { targets };
         planned.iter().try_for_each(|target| self.note(FaultStage::Planned, *target))
     }
 
-    /// Fires it, waits for its effect, lets it last, and undoes it. Returns whether it was seen to hurt.
+    /// Fires the fault, waits for its effect and its duration, and undoes it. Returns whether it
+    /// took effect.
     async fn carry_out(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         match self.fault.kind.hurt() {
             Hurt::Ends => self.end(targets, problems).await,
@@ -169,20 +173,20 @@ impl Strike<'_> {
         let mut hit = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
-            let was_there = if self.fault.kind.is_orderly() { node.stop()? } else { node.kill().await? };
-            // A node that ended by itself in this moment was not hit by us.
-            if was_there {
+            let was_running = if self.fault.kind.is_orderly() { node.stop()? } else { node.kill().await? };
+            // A node that has just exited by itself does not count.
+            if was_running {
                 self.note(FaultStage::Injected, *target)?;
                 hit.push(*target);
             }
         }
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in &hit {
             let Gone { by_fault, problem } = wait_gone(self.cluster.node(target.node), self.fault.kind).await?;
             if by_fault {
                 self.note(FaultStage::Effective, *target)?;
             }
-            has_landed |= by_fault;
+            took_effect |= by_fault;
             problems.extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
         }
         sleep(self.fault.lasts()).await;
@@ -192,13 +196,14 @@ impl Strike<'_> {
         for target in &hit {
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// It lasts from its signal on, and at least for the [`limits::STATUS_DEADLINE`] in which it is seen not to answer.
+    /// The pause lasts from the signal, and for at least the [`limits::STATUS_DEADLINE`] that it
+    /// takes to see that the node does not respond.
     async fn pause(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        let mut has_landed = false;
+        let mut took_effect = false;
         if node.pause().await? {
             self.note(FaultStage::Injected, target)?;
             let effect = async {
@@ -208,16 +213,16 @@ impl Strike<'_> {
                 }
                 anyhow::Ok(is_silent)
             };
-            has_landed = join(effect, sleep(self.fault.lasts())).await.0?;
+            took_effect = join(effect, sleep(self.fault.lasts())).await.0?;
         }
         node.resume().await?;
         self.until_there(target).await?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// It has landed when that is seen to have happened to what one of the links carries.
+    /// Takes effect when `hit` has happened to traffic on one of the links.
     async fn change_network(&self, targets: &[Target], passage: Passage, hit: Hit) -> anyhow::Result<bool> {
-        let network = self.cluster.network().context("the scenario's faults need a network of the tool's own")?;
+        let network = self.cluster.network().context("this fault needs a network that the tool controls")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         let directions: Vec<Direction> =
             partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
@@ -227,10 +232,10 @@ impl Strike<'_> {
             self.note(FaultStage::Injected, *target)?;
         }
         let lasts = self.fault.lasts();
-        // A back end that does not tell is noticed when it is to be healed.
+        // If the back end fails to report, the heal will notice.
         let has_hit = |direction: &Direction| network.has_hit(*direction, hit).unwrap_or_default();
-        let has_landed = until(lasts, || async { directions.iter().any(has_hit) }).await;
-        if has_landed {
+        let took_effect = until(lasts, || async { directions.iter().any(has_hit) }).await;
+        if took_effect {
             for target in targets {
                 self.note(FaultStage::Effective, *target)?;
             }
@@ -247,52 +252,52 @@ impl Strike<'_> {
         for target in targets {
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// It has landed when a notice was due and not sent.
+    /// Takes effect when a notification is due and not sent.
     async fn keep_notices_back(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let note = |stage| targets.iter().try_for_each(|target| self.note(stage, *target));
         let (begun, lasts) = (Instant::now(), self.fault.lasts());
         let trouble = self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
         note(FaultStage::Injected)?;
-        let has_landed = until(lasts, || async { trouble.keeps_one_back() }).await;
-        if has_landed {
+        let took_effect = until(lasts, || async { trouble.keeps_one_back() }).await;
+        if took_effect {
             note(FaultStage::Effective)?;
         }
         sleep_until(begun + lasts).await;
         drop(trouble);
         note(FaultStage::Healed)?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
     async fn until_there(&self, target: Target) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
-        // (One that ended meanwhile is started by whoever supervises.)
+        // If the node has exited meanwhile, the supervisor restarts it.
         let answers = until(limits::READY_DEADLINE, || async { node.status().await.is_some() }).await;
         let (fault, node_id) = (self.fault.number, target.node);
-        ensure!(answers, NotThere(format!("after fault {fault}: node {node_id} does not answer")));
+        ensure!(answers, NotThere(format!("after fault {fault}: node {node_id} does not respond")));
         node.wait_ready(limits::READY_DEADLINE).await?;
         self.note(FaultStage::Healed, target)
     }
 }
 
 fn only(targets: &[Target]) -> anyhow::Result<Target> {
-    let [target] = targets.try_into().context("this kind of fault hits one node")?;
+    let [target] = targets.try_into().context("this kind of fault needs exactly one target")?;
     Ok(target)
 }
 
-/// SIGKILL; the process is gone when it returns. False: it had ended by itself.
+/// Sends SIGKILL and waits for the process to exit. Returns false if it had already exited.
 async fn kill(node: &Node) -> anyhow::Result<bool> {
-    let was_there = node.kill().await?;
-    node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} outlived SIGKILL", node.id()))?;
-    Ok(was_there)
+    let was_running = node.kill().await?;
+    node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+    Ok(was_running)
 }
 
-/// Looks until it is so, or `deadline` is over: whether it is.
-async fn until<F: Future<Output = bool>>(deadline: Duration, is_so: impl Fn() -> F) -> bool {
+/// Polls until `is_met` or the `deadline`, and returns whether the condition was met.
+async fn until<F: Future<Output = bool>>(deadline: Duration, is_met: impl Fn() -> F) -> bool {
     let end = Instant::now() + deadline;
-    while !is_so().await {
+    while !is_met().await {
         if Instant::now() >= end {
             return false;
         }
@@ -301,24 +306,24 @@ async fn until<F: Future<Output = bool>>(deadline: Duration, is_so: impl Fn() ->
     true
 }
 
-/// How a process that was signalled went.
+/// How a signalled process exited.
 struct Gone {
-    /// False: it had to be helped along, so the fault did not have its effect.
+    /// False if the process had to be killed afterwards, so the fault did not take effect.
     by_fault: bool,
     problem: Option<String>,
 }
 
-/// The process is gone when it returns.
+/// Waits for a signalled process to exit, and kills it if it does not.
 async fn wait_gone(node: &Node, kind: FaultKind) -> anyhow::Result<Gone> {
     let id = node.id();
     if let Some(exit) = node.wait_down(limits::STOP_DEADLINE).await {
         let is_disorderly = kind.is_orderly() && !exit.is_success();
-        let problem = is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and ended with {exit}"));
+        let problem = is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {exit}"));
         return Ok(Gone { by_fault: true, problem });
     }
-    // It may have ended in this moment.
+    // It may have exited just now.
     kill(node).await?;
     let waited_s = limits::STOP_DEADLINE.as_secs();
-    let problem = format!("node {id} did not end within {waited_s} s of its signal and was killed");
+    let problem = format!("node {id} did not exit within {waited_s} s of its signal and was killed");
     Ok(Gone { by_fault: false, problem: Some(problem) })
 }

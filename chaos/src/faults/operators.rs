@@ -1,4 +1,4 @@
-//! What operators do to a cluster under load, on purpose and by mistake.
+//! Operator actions and mistakes under load: drains, and starts with a wrong id or disk.
 
 use anyhow::{Context, ensure};
 use tempfile::TempDir;
@@ -13,25 +13,29 @@ use crate::proto::admin::SetDrainedRequest;
 use crate::scenario::FaultKind;
 
 impl Strike<'_> {
-    /// Landed: it follows another.
+    /// Takes effect when the node follows another leader.
     pub(super) async fn drain(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         set_drained(node, true).await?;
         self.note(FaultStage::Injected, target)?;
         let follows = || async { node.status().await.is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower) };
-        let has_landed = until(limits::DRAINED_WITHIN, follows).await;
-        if has_landed {
+        let took_effect = until(limits::DRAINED_WITHIN, follows).await;
+        if took_effect {
             self.note(FaultStage::Effective, target)?;
         } else {
-            problems.push(format!("fault {}: node {} was drained, and did not hand over", self.fault.number, target.node));
+            problems.push(format!(
+                "fault {}: node {} was drained, but did not transfer leadership",
+                self.fault.number, target.node
+            ));
         }
         sleep(self.fault.lasts()).await;
         set_drained(node, false).await?;
         self.until_there(target).await?;
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// Landed: it was started so. How that process ends is for V19 to judge.
+    /// Takes effect as soon as the node is started with the mistake. V19 checks how that process
+    /// exits.
     pub(super) async fn start_wrongly(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
@@ -52,7 +56,10 @@ impl Strike<'_> {
         node.start_wrongly(&mistake)?;
         self.note(FaultStage::Effective, target)?;
         if node.wait_down(limits::READY_DEADLINE).await.is_none() {
-            ensure!(backup.is_none() || term().await == term_before, "an election came between: no leader can know the backup");
+            ensure!(
+                backup.is_none() || term().await == term_before,
+                "an election intervened, so no leader can detect the stale backup"
+            );
             kill(node).await?;
         }
         sleep(self.fault.lasts()).await;
@@ -62,15 +69,16 @@ impl Strike<'_> {
     }
 }
 
-/// A copy of its data directory as of one moment, behind which its log has gone on under the same leader. `None`: it has not.
+/// Takes a consistent copy of the node's data directory, and waits for its log to advance under the
+/// same leader. Returns `None` if it did not.
 async fn outdated_backup(node: &Node) -> anyhow::Result<Option<TempDir>> {
     let data = node.data()?;
-    let backup = tempfile::tempdir_in(data.parent().context("a data directory lies in another")?)?;
+    let backup = tempfile::tempdir_in(data.parent().context("the data directory has no parent")?)?;
     let Some(before) = node.status().await else { return Ok(None) };
     node.pause().await?;
     let copied = Command::new("cp").arg("-R").arg(data.join(".")).arg(backup.path()).kill_on_drop(true).status().await;
     node.resume().await?;
-    ensure!(copied?.success(), "{} was not copied", data.display());
+    ensure!(copied?.success(), "failed to copy {}", data.display());
     let Some(then) = node.status().await else { return Ok(None) };
     sleep(limits::BACKUP_AGE).await;
     let is_outdated = node.status().await.is_some_and(|now| now.term == before.term && now.applied_index > then.last_log_index);
@@ -80,6 +88,6 @@ async fn outdated_backup(node: &Node) -> anyhow::Result<Option<TempDir>> {
 async fn set_drained(node: &Node, drained: bool) -> Result<(), NotThere> {
     match timeout(limits::CONTROL_DEADLINE, node.admin().set_drained(SetDrainedRequest { drained })).await {
         Ok(Ok(_)) => Ok(()),
-        other => Err(NotThere(format!("node {} was not drained, or not undrained: {other:?}", node.id()))),
+        other => Err(NotThere(format!("failed to drain or undrain node {}: {other:?}", node.id()))),
     }
 }

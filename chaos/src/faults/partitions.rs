@@ -1,9 +1,10 @@
-//! Which directions between the nodes a fault of the network hits.
+//! Partition shapes: the directed links that each network fault affects.
 
 use crate::host::network::Direction;
 use crate::scenario::FaultKind;
 
-/// `choice`: picks a follower, where one is wanted. `all`: in the order of their ids, which is also that of the ring.
+/// `choice` selects a follower where the kind needs one. `all` is in id order, which is also the
+/// order of the ring.
 pub(super) fn directions(kind: FaultKind, choice: u32, targets: &[u16], all: &[u16]) -> Vec<Direction> {
     let pairs = all.iter().flat_map(|from| all.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to);
     let others: Vec<u16> = all.iter().copied().filter(|one| !targets.contains(one)).collect();
@@ -16,16 +17,16 @@ pub(super) fn directions(kind: FaultKind, choice: u32, targets: &[u16], all: &[u
             half(from).zip(half(to)).is_some_and(|(one, other)| one != other)
         }
         FaultKind::LossyLinks | FaultKind::CorruptLinks => true,
-        // So far to both sides a node must hear to have a majority with itself.
+        // A node must reach this far to both sides to form a majority that includes itself.
         FaultKind::MajoritiesRing => distance(*from, *to, all) > (all.len() / 2).div_ceil(2),
         _ => targets.contains(from) != targets.contains(to),
     };
     pairs.filter(is_hit).collect()
 }
 
-/// Along the ring, the shorter way.
+/// The shortest distance along the ring.
 fn distance(one: u16, other: u16, all: &[u16]) -> usize {
-    let at = |node| all.iter().position(|there| *there == node).expect("is one of them");
+    let at = |node| all.iter().position(|there| *there == node).expect("the node is in the cluster");
     let apart = at(one).abs_diff(at(other));
     apart.min(all.len() - apart)
 }
@@ -36,14 +37,14 @@ mod tests {
 
     const FIVE: [u16; 5] = [1, 2, 3, 4, 5];
 
-    /// Whom a node can talk to, both ways.
+    /// The nodes that `node` can reach in both directions.
     fn hears(node: u16, cut: &[Direction]) -> Vec<u16> {
         let open = |other: &u16| *other != node && !cut.contains(&(node, *other)) && !cut.contains(&(*other, node));
         FIVE.into_iter().filter(open).collect()
     }
 
     #[test]
-    fn one_node_is_cut_off_both_ways_or_one_way() {
+    fn node_is_isolated_in_one_or_both_directions() {
         assert_eq!(directions(FaultKind::MuteLeader, 0, &[2], &[1, 2, 3]), [(2, 1), (2, 3)]);
         assert_eq!(directions(FaultKind::DeafenLeader, 0, &[2], &[1, 2, 3]), [(1, 2), (3, 2)]);
         let isolated = directions(FaultKind::IsolateLeader, 0, &[2], &[1, 2, 3]);
@@ -51,26 +52,26 @@ mod tests {
     }
 
     #[test]
-    fn one_link_is_cut_from_the_leader_to_the_chosen_follower() {
+    fn link_from_leader_to_chosen_follower_is_cut() {
         let cut = [0, 1, 2].map(|choice| directions(FaultKind::MuteLeaderToOne, choice, &[2], &[1, 2, 3]));
         assert_eq!(cut.concat(), [(2, 1), (2, 3), (2, 1)]);
     }
 
     #[test]
-    fn of_two_halves_each_hears_itself() {
+    fn each_side_of_partition_stays_connected() {
         let cut = directions(FaultKind::IsolateMinority, 0, &[2, 5], &FIVE);
         assert_eq!((hears(2, &cut), hears(5, &cut)), (vec![5], vec![2]));
         assert_eq!((hears(1, &cut), hears(3, &cut), hears(4, &cut)), (vec![3, 4], vec![1, 4], vec![1, 3]));
     }
 
     #[test]
-    fn bad_links_are_those_between_all() {
+    fn lossy_and_corrupt_links_affect_all_pairs() {
         assert_eq!(directions(FaultKind::LossyLinks, 0, &FIVE, &FIVE).len(), 20);
         assert_eq!(directions(FaultKind::CorruptLinks, 0, &[1, 2, 3], &[1, 2, 3]).len(), 6);
     }
 
     #[test]
-    fn a_bridge_is_all_that_two_halves_share() {
+    fn bridge_is_only_link_between_halves() {
         let cut = directions(FaultKind::Bridge, 0, &[3], &FIVE);
         assert_eq!(hears(3, &cut), [1, 2, 4, 5]);
         assert_eq!((hears(1, &cut), hears(2, &cut)), (vec![2, 3], vec![1, 3]));
@@ -79,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_ring_each_node_hears_a_majority_and_no_two_the_same() {
+    fn ring_gives_each_node_a_different_majority() {
         for nodes in 5..=7 {
             let all: Vec<u16> = (1..=nodes).collect();
             let cut = directions(FaultKind::MajoritiesRing, 0, &all, &all);

@@ -1,7 +1,7 @@
-//! Which fault fires when: drawn from the seed before the run starts, and kept with it.
+//! The fault plan, which is drawn from the seed before the run and stored with it.
 //!
-//! Targets are not drawn here: who leads is known only when the fault fires. Neither are the moments of those that wait for a
-//! state of the product; they have their numbers.
+//! It has no targets, because the leader is known only when a fault fires. Conditional faults get
+//! their numbers here, but no times.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use crate::history::RequiredFault;
 use crate::host::network::Impairment;
 use crate::scenario::{FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State};
 
-/// So that faults and buyers do not draw from the same numbers.
+/// A separate random stream, so that faults and buyers draw independently.
 const FAULTS_STREAM: u64 = u64::MAX;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// In the order of time.
+    /// In time order.
     pub faults: Vec<PlannedFault>,
     /// In the order of the scenario.
     #[serde(default)]
@@ -28,32 +28,35 @@ pub struct Plan {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedFault {
-    /// From 1: those with a moment in the order of time, then those of each condition.
+    /// Counts from 1: first the timed faults in time order, then those of each condition.
     pub number: u32,
     pub kind: FaultKind,
-    /// After the fault phase began, or after its condition became true. It fires later if the one before is not yet healed.
+    /// Time from the start of the fault phase, or from when its condition became true. It fires
+    /// later if the previous fault is not yet healed.
     pub at_ms: u64,
-    /// From its effect until it is undone; of a pause or a cut, from its firing.
+    /// Time from its effect until it is undone. For a pause or a partition, it counts from the
+    /// firing.
     pub lasts_ms: u64,
     pub parameters: Parameters,
-    /// Picks among several possible targets, files, moments: this modulo their number.
+    /// Selects among the possible targets, files or moments, modulo their number.
     pub choice: u32,
-    /// It fires while that one lasts, at whom was found for it when that one fired. `None`: when all before it are undone.
+    /// The fault during which this one fires. Its targets are chosen when that one fires. With
+    /// `None`, it waits until all earlier faults are undone.
     #[serde(default)]
     pub beside: Option<u32>,
 }
 
-/// Faults that wait for a state.
+/// The faults of one condition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedWhen {
     pub state: State,
-    /// So many of its rounds must have landed.
+    /// Rounds that must take effect.
     pub required: u32,
-    /// After the fault phase began: the last moment at which it may fire.
+    /// Latest firing, from the start of the fault phase.
     pub within_ms: u64,
-    /// After whatever fault was undone before it, at least.
+    /// Shortest time since the last fault was undone.
     pub apart_ms: u64,
-    /// The faults of each time that it may fire.
+    /// The faults of each possible firing.
     pub rounds: Vec<Vec<PlannedFault>>,
 }
 
@@ -75,11 +78,11 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }
     let mut hosts: Vec<PlannedFault> = drawn.iter().map(|one| one.fault).collect();
     for faults in beside {
-        // Checked: there is one for each.
+        // Validation guarantees a host for each.
         let suits = |host: &usize| faults.kind.can_be_beside(hosts[*host].kind);
         let suitable: Vec<usize> = (0..hosts.len()).filter(suits).collect();
         let host = hosts.swap_remove(suitable[rng.random_range(0..suitable.len())]);
-        // When the other is felt, and far from its end; and before the next slot.
+        // After the host has taken effect, well before it ends, and before the next slot.
         let lasts_ms = host.lasts_ms.min(slot_ms / 2);
         let at_ms = host.at_ms + rng.random_range(lasts_ms / 4..=lasts_ms / 2);
         drawn.push(Drawn::of(faults, at_ms, &mut rng));
@@ -97,7 +100,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     Plan { faults, when }
 }
 
-/// A fault with its moment and without its number.
+/// A fault that has a time but no number yet.
 struct Drawn {
     fault: PlannedFault,
     may_be_beside: bool,
@@ -113,7 +116,8 @@ impl Drawn {
     }
 }
 
-/// Numbered by their moments. One that may fire beside others does if the one before it still lasts then, and it suits all that are on.
+/// Numbers the faults in time order. A `beside` fault overlaps with the preceding one if that is
+/// still active, and if it is compatible with all active faults.
 fn in_order(mut drawn: Vec<Drawn>, numbers: &mut impl Iterator<Item = u32>) -> Vec<PlannedFault> {
     drawn.sort_by_key(|one| one.fault.at_ms);
     let mut faults: Vec<PlannedFault> = Vec::new();
@@ -136,17 +140,17 @@ fn in_order(mut drawn: Vec<Drawn>, numbers: &mut impl Iterator<Item = u32>) -> V
     faults
 }
 
-/// In place of a choice: the fault's own number, when it has one.
+/// A placeholder for `choice` that is replaced by the fault's number.
 const IN_TURN: u32 = u32::MAX;
 
-/// One follower after the other is stopped, as in an upgrade; every other choice is what was drawn.
+/// Followers are stopped in turn, as in a rolling upgrade. All other kinds keep the drawn choice.
 fn chosen(kind: FaultKind, drawn: u32) -> u32 {
     if kind == FaultKind::StopFollower { IN_TURN } else { drawn }
 }
 
 fn planned_when(when: &FaultsWhen, phase: Span, numbers: &mut impl Iterator<Item = u32>, rng: &mut ChaCha8Rng) -> PlannedWhen {
     let mut round = || -> Vec<PlannedFault> {
-        // One for all: what hits a follower twice must not hit two.
+        // One choice for the whole round, so that two follower faults hit the same follower.
         let choice = rng.random();
         let fault = |((at, fault), number): ((Span, &FaultWhen), u32)| PlannedFault {
             number,
@@ -169,7 +173,7 @@ fn planned_when(when: &FaultsWhen, phase: Span, numbers: &mut impl Iterator<Item
 }
 
 impl Plan {
-    /// What must have landed by conditions.
+    /// The rounds of each condition that must take effect.
     #[must_use]
     pub fn required_by_conditions(&self) -> Vec<RequiredFault> {
         let required = |when: &PlannedWhen| RequiredFault {
@@ -193,7 +197,7 @@ impl PlannedFault {
         Duration::from_millis(self.lasts_ms)
     }
 
-    /// Of links that are not cut.
+    /// The impairment of links that stay connected.
     pub(super) fn impairment(&self) -> Impairment {
         let delay = self.parameters.delay.unwrap_or_default().get();
         let Packets { loss, reorder, duplicate, corrupt, bytes_per_s } = self.parameters.packets.unwrap_or_default();
@@ -210,13 +214,13 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_gives_one_schedule_and_another_seed_another() {
+    fn plan_is_determined_by_seed() {
         assert_eq!(plan(&rush(), 7), plan(&rush(), 7));
         assert_ne!(plan(&rush(), 7), plan(&rush(), 8));
     }
 
     #[test]
-    fn each_time_that_a_condition_may_fire_has_faults_of_its_own_numbers() {
+    fn each_round_of_a_condition_has_its_own_fault_numbers() {
         let (mut scenario, _) = Scenario::load("paid-and-paused").expect("built in");
         scenario.faults.random = rush().faults.random;
         scenario.faults.at = rush().faults.at;
@@ -231,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fires_beside_another_does_so_while_that_lasts_and_by_other_means() {
+    fn beside_fault_fires_during_compatible_host() {
         let (swarm, _) = Scenario::load("swarm").expect("built in");
         let wanted: u32 = swarm.faults.random.iter().filter(|one| one.beside).map(|one| one.count).sum();
         assert!(wanted > 0);
@@ -252,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_suits_none_that_is_on_waits_for_their_end() {
+    fn incompatible_fault_waits_for_active_faults() {
         let (mut scenario, _) = Scenario::load("smoke").expect("built in");
         let [leader, follower, all] = &mut scenario.faults.at[..] else { panic!("three faults") };
         (leader.kind, leader.lasts) = (FaultKind::PauseLeader, Span::from_millis(9_000));
@@ -266,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn every_planned_fault_is_in_time_order_within_the_phase() {
+    fn faults_are_in_time_order_within_phase() {
         let scenario = rush();
         for seed in 0..50 {
             let faults = plan(&scenario, seed).faults;
@@ -280,11 +284,11 @@ mod tests {
     }
 
     #[test]
-    fn faults_are_further_apart_than_the_bound_on_the_first_success() {
+    fn faults_are_further_apart_than_first_success_bound() {
         for (name, _) in crate::scenario::BUILT_IN {
             let (scenario, _) = Scenario::load(name).expect("built in");
             for seed in 0..20 {
-                // Those beside others leave them no time by themselves.
+                // Overlapping faults leave no gap by design.
                 let faults = plan(&scenario, seed).faults.into_iter().filter(|fault| fault.beside.is_none());
                 let at: Vec<u64> = faults.map(|fault| fault.at_ms).collect();
                 let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
@@ -294,12 +298,12 @@ mod tests {
     }
 
     #[test]
-    fn some_fault_of_every_schedule_leaves_time_for_the_latency_to_be_back() {
-        // From its start until a node that was killed is ready; far above what was seen.
+    fn every_plan_leaves_time_for_latency_to_recover() {
+        // A generous bound on the time from a restart until the node is ready.
         const START_MS: u64 = 500;
         for (name, _) in crate::scenario::BUILT_IN {
             let (scenario, _) = Scenario::load(name).expect("built in");
-            // (The moments of those that wait for a state are not planned.)
+            // Conditional faults have no planned times.
             if scenario.faults.random.is_empty() && scenario.faults.at.is_empty() {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! What happens to nodes that may take less of the machine, and to those that end by it.
+//! Resource-limit faults: CPU, memory and file descriptors.
 
 use std::time::Duration;
 
@@ -16,22 +16,22 @@ use crate::host::resources::Group;
 use crate::limits;
 use crate::scenario::Limit;
 
-/// Between two tries to leave a node no more memory than it is to have.
+/// Time between attempts to lower a node's memory to its limit.
 const SQUEEZE_PAUSE: Duration = Duration::from_millis(50);
-/// Of a process that the kernel killed.
+/// The signal with which the kernel kills a process that is out of memory.
 const SIGKILL: i32 = 9;
 
 impl Strike<'_> {
     fn group_of(&self, target: Target) -> anyhow::Result<(&Node, &Group)> {
         let node = self.cluster.node(target.node);
-        Ok((node, node.group().context("the scenario's faults need control groups of the tool's own")?))
+        Ok((node, node.group().context("this fault needs a control group that the tool created")?))
     }
 
-    /// Landed: the kernel has kept it from a processor that it wanted.
+    /// Takes effect when the kernel has throttled the node.
     pub(super) async fn limit_cpu(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let Some(Limit::Cpu(share)) = self.fault.parameters.limit else { bail!("the plan has no share of a processor") };
+        let Some(Limit::Cpu(share)) = self.fault.parameters.limit else { bail!("the plan has no CPU limit") };
         let end = Instant::now() + self.fault.lasts();
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in targets {
             let (_, group) = self.group_of(*target)?;
             let before = group.times_throttled()?;
@@ -39,7 +39,7 @@ impl Strike<'_> {
             self.note(FaultStage::Injected, *target)?;
             if until(self.fault.lasts(), || async { group.times_throttled().is_ok_and(|times| times > before) }).await {
                 self.note(FaultStage::Effective, *target)?;
-                has_landed = true;
+                took_effect = true;
             }
         }
         sleep_until(end).await;
@@ -49,14 +49,15 @@ impl Strike<'_> {
         for target in targets {
             self.until_there(*target).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// Landed: it has met its limit. It lives on what the kernel takes back from it, or is killed.
+    /// Takes effect when the node has reached the limit. It survives on what the kernel reclaims,
+    /// or is killed.
     pub(super) async fn limit_memory(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let Some(Limit::Memory(most)) = self.fault.parameters.limit else { bail!("the plan has no size of memory") };
+        let Some(Limit::Memory(most)) = self.fault.parameters.limit else { bail!("the plan has no memory limit") };
         let end = Instant::now() + self.fault.lasts();
-        let mut has_landed = false;
+        let mut took_effect = false;
         for target in targets {
             let (node, group) = self.group_of(*target)?;
             let met = || anyhow::Ok(group.times_short_of_memory()? + group.killed_for_memory()?);
@@ -71,10 +72,10 @@ impl Strike<'_> {
                     has_met = true;
                 }
                 sleep(SQUEEZE_PAUSE).await;
-                // What was in use the last time may be given back by now.
+                // Memory that was in use at the last attempt may be reclaimable by now.
                 block_in_place(|| group.limit_memory(Some(most.bytes())))?;
             }
-            has_landed |= has_met;
+            took_effect |= has_met;
         }
         for target in targets {
             let (node, group) = self.group_of(*target)?;
@@ -82,20 +83,19 @@ impl Strike<'_> {
             let is_expected = |exit: Exit| exit.signal == Some(SIGKILL);
             self.start_if_it_ended(node, *target, is_expected, "by the kernel's SIGKILL", problems).await?;
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// Landed: it has no descriptor left. Whoever calls it takes the last ones, and those that it closes meanwhile.
+    /// Takes effect when the node has no descriptor left. Idle connections use up the spare ones,
+    /// and any that it closes meanwhile.
     pub(super) async fn limit_descriptors(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let Some(Limit::Descriptors(spare)) = self.fault.parameters.limit else {
-            bail!("the plan has no number of descriptors")
-        };
+        let Some(Limit::Descriptors(spare)) = self.fault.parameters.limit else { bail!("the plan has no descriptor limit") };
         let end = Instant::now() + self.fault.lasts();
-        let (mut has_landed, mut callers) = (false, Vec::new());
+        let (mut took_effect, mut callers) = (false, Vec::new());
         for target in targets {
             let node = self.cluster.node(target.node);
             node.will_end();
-            // One that ended by itself in this moment is not hit.
+            // A node that has just exited by itself is skipped.
             let Some(limit) = node.leave_descriptors(spare)? else { continue };
             self.note(FaultStage::Injected, *target)?;
             let mut is_short = false;
@@ -109,7 +109,7 @@ impl Strike<'_> {
                 }
                 sleep(LOOK_PAUSE).await;
             }
-            has_landed |= is_short;
+            took_effect |= is_short;
         }
         for target in targets {
             self.cluster.node(target.node).lift_descriptors()?;
@@ -122,13 +122,13 @@ impl Strike<'_> {
             let (fault, id) = (self.fault.number, node.id());
             ensure!(
                 until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
-                NotThere(format!("after fault {fault}: node {id} takes no new connection"))
+                NotThere(format!("after fault {fault}: node {id} does not accept new connections"))
             );
         }
-        Ok(has_landed)
+        Ok(took_effect)
     }
 
-    /// It was told that it may end. It is there when this returns.
+    /// Restarts a node that was allowed to exit, if it did. The node responds when this returns.
     async fn start_if_it_ended(
         &self,
         node: &Node,
@@ -140,10 +140,10 @@ impl Strike<'_> {
         if node.is_running() {
             node.will_go_on();
         } else {
-            let exit = node.wait_down(limits::KILL_DEADLINE).await.context("a process that is down has ended")?;
+            let exit = node.wait_down(limits::KILL_DEADLINE).await.context("the stopped process has no exit status")?;
             if !is_expected(exit) {
                 let (fault, kind, id) = (self.fault.number, self.fault.kind.name(), node.id());
-                problems.push(format!("fault {fault} ({kind}): node {id} ended with {exit}, not {expected}"));
+                problems.push(format!("fault {fault} ({kind}): node {id} exited with {exit}, not {expected}"));
             }
             node.start().await?;
         }
@@ -151,7 +151,7 @@ impl Strike<'_> {
     }
 }
 
-/// Connections on which nothing is said, of as many as got through.
+/// Opens idle connections to the node, and returns those that succeeded.
 async fn call(node: &Node) -> Vec<TcpStream> {
     let address = node.address();
     let Ok(client) = address.client.parse() else { return Vec::new() };

@@ -1,6 +1,7 @@
-//! What fires next: the next fault that has a moment, with those that fire beside it, or those of a condition that became true before.
+//! The fault scheduler. It yields the next timed fault with those that overlap it, or the faults of
+//! a condition that becomes true earlier.
 //!
-//! What comes out here is aimed: its targets are found in this moment. Nothing else comes out before it is undone.
+//! Targets are chosen as the faults are yielded. The caller undoes them before it asks for more.
 
 use std::time::Duration;
 
@@ -13,17 +14,17 @@ use crate::cluster::Cluster;
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 
-/// A fault and whom it hits. Nobody: it found no target.
+/// A fault and its targets, which are empty if it found none.
 pub(super) struct Aimed<'a> {
     pub(super) fault: &'a PlannedFault,
-    /// From now.
+    /// Delay from now.
     pub(super) fires_after: Duration,
     pub(super) targets: Vec<Target>,
 }
 
 pub(super) struct Schedule<'a> {
     phase_start: Instant,
-    /// That have not fired, in the order of time.
+    /// The faults that have not fired, in time order.
     timed: &'a [PlannedFault],
     conditional: Vec<Conditional<'a>>,
     /// When the last fault was undone.
@@ -36,7 +37,7 @@ impl<'a> Schedule<'a> {
         Self { phase_start, timed: &plan.faults, conditional, undone: None }
     }
 
-    /// Waits for it. `None`: nothing can fire any more.
+    /// Waits for the next faults. Returns `None` when nothing can fire any more.
     pub(super) async fn next(&mut self, cluster: &Cluster) -> Option<Vec<Aimed<'a>>> {
         loop {
             let now = Instant::now();
@@ -63,7 +64,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// The next one, and those that fire beside it.
+    /// Takes the next timed fault, and those that overlap it.
     fn take_together(&mut self) -> &'a [PlannedFault] {
         let alone = self.timed.iter().skip(1).position(|fault| fault.beside.is_none());
         let (together, rest) = self.timed.split_at(alone.map_or(self.timed.len(), |alone| alone + 1));
@@ -71,12 +72,13 @@ impl<'a> Schedule<'a> {
         together
     }
 
-    /// All are aimed at once: who led when the condition became true is hit, whoever leads by then.
+    /// Fires the first condition that is true. All targets are chosen at once, so each fault hits
+    /// the node that leads now, even if leadership changes before it fires.
     fn became_true(&mut self, statuses: &[(u16, GetStatusResponse)], now: Instant) -> Option<Vec<Aimed<'a>>> {
         let leader = target::leader(statuses)?;
         let is_apart = |apart: Duration| self.undone.is_none_or(|undone| now >= undone + apart);
         let mut open = self.conditional.iter_mut().filter(|one| one.is_open(now));
-        // Looked at also while it may not fire: its state may go in that time.
+        // Evaluate a condition even while it may not fire, so that it can rearm meanwhile.
         let fires = open.find_map(|one| (one.condition.is_true(leader) && is_apart(one.apart)).then_some(one))?;
         let round = &fires.rounds[fires.fired];
         fires.fired += 1;
@@ -85,12 +87,13 @@ impl<'a> Schedule<'a> {
         Some(round.iter().map(aim).collect())
     }
 
-    /// What came out last is undone.
+    /// Records when the last faults were undone.
     pub(super) fn undone(&mut self, at: Instant) {
         self.undone = Some(at);
     }
 
-    /// What had to fire by a condition and did not; and the first faults of one that never became true.
+    /// The required rounds that did not fire, and the first round of any condition that never
+    /// became true.
     pub(super) fn missed(&self) -> impl Iterator<Item = &'a PlannedFault> {
         self.conditional.iter().flat_map(|one| {
             let wanted = one.required.max(1).max(one.fired);
@@ -102,7 +105,7 @@ impl<'a> Schedule<'a> {
 struct Conditional<'a> {
     condition: Condition<'a>,
     rounds: &'a [Vec<PlannedFault>],
-    /// Of the rounds.
+    /// Number of rounds that have fired.
     fired: usize,
     required: usize,
     closes: Instant,
@@ -160,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn who_leads_when_a_condition_becomes_true_is_hit_by_all_of_its_faults() {
+    fn all_faults_of_a_condition_target_leader_at_firing() {
         let (plan, start) = (twice(), Instant::now());
         let mut schedule = Schedule::new(&plan, start);
         assert!(schedule.became_true(&statuses(2, 49), start).is_none());
@@ -171,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fires_beside_another_comes_out_with_it() {
+    fn overlapping_faults_are_yielded_together() {
         let (swarm, _) = Scenario::load("swarm").unwrap();
         let plan = plan(&swarm, 1);
         let mut schedule = Schedule::new(&plan, Instant::now());
@@ -186,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_fires_as_often_as_it_may_within_its_time_and_apart_from_other_faults() {
+    fn condition_respects_times_within_and_apart() {
         let (plan, start) = (twice(), Instant::now());
         let mut schedule = Schedule::new(&plan, start);
         let mut fires = |orders, ms| schedule.became_true(&statuses(1, orders), at(ms, start)).is_some();
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_had_to_fire_and_did_not_is_told() {
+    fn missed_rounds_are_reported() {
         let mut plan = twice();
         let missed = |plan: &Plan, fired: usize| -> Vec<u32> {
             let mut schedule = Schedule::new(plan, Instant::now());
@@ -212,6 +215,6 @@ mod tests {
         };
         assert_eq!((missed(&plan, 0), missed(&plan, 1), missed(&plan, 2)), (vec![1, 2, 3, 4], vec![3, 4], vec![]));
         plan.when[0].required = 0;
-        assert_eq!((missed(&plan, 0), missed(&plan, 1)), (vec![1, 2], vec![]), "that it never became true is told too");
+        assert_eq!((missed(&plan, 0), missed(&plan, 1)), (vec![1, 2], vec![]), "a condition that never fired is reported too");
     }
 }

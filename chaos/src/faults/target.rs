@@ -1,4 +1,4 @@
-//! Whom a fault hits: found when it fires, by asking the nodes themselves.
+//! Target selection. Targets are chosen when a fault fires, from the status of the nodes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,10 +11,10 @@ use crate::history::{NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, NodeRole as WireRole};
 
-/// Between two looks for a target.
+/// How often to look for a target.
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
-/// A node and what it was when its fault fired.
+/// A node, with its role and term when the fault fired.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Target {
     pub(super) node: u16,
@@ -26,7 +26,8 @@ pub(super) fn nodes(targets: &[Target]) -> Vec<u16> {
     targets.iter().map(|target| target.node).collect()
 }
 
-/// Waits for the state that the faults want: every node up, and a leader. Whom each hits; nobody, if that does not come.
+/// Waits until every node is up and there is a leader, and returns the targets of each fault. They
+/// are all empty if the wait times out.
 pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
@@ -43,19 +44,20 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
     }
 }
 
-/// What each node says of itself; `None` if one does not answer.
+/// The status of every node, or `None` if one does not respond.
 pub(super) async fn all_answer(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
     let statuses = cluster.statuses().await;
     (statuses.len() == cluster.nodes().len()).then_some(statuses)
 }
 
-/// Who leads, if somebody does: in the highest term.
+/// The leader with the highest term, if any.
 pub(super) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatusResponse> {
     let leads = |status: &&GetStatusResponse| wire::node_role(status.role) == NodeRole::Leader;
     statuses.iter().map(|(_, status)| status).filter(leads).max_by_key(|status| status.term)
 }
 
-/// Nobody, if there is no leader: what hits a cluster that does not work shows nothing.
+/// Returns no targets if there is no leader: a fault in a cluster that is already down shows
+/// nothing.
 pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
     let target = |(node, status): &(u16, GetStatusResponse)| Target {
         node: *node,
@@ -72,13 +74,14 @@ pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
     };
     let hit = fault.kind.nodes_hit(u16::try_from(statuses.len()).unwrap_or(u16::MAX));
     let first = (fault.choice as usize).checked_rem(among.len()).unwrap_or_default();
-    // Next to each other, in a ring.
+    // Adjacent nodes, wrapping around.
     let mut targets: Vec<Target> = among.iter().copied().cycle().skip(first).take(hit.into()).collect();
     targets.sort_by_key(|target| target.node);
     targets
 }
 
-/// How many of a whole cluster are left with all of `together` on: the fewest and the most, for it may matter who leads.
+/// The fewest and the most nodes of a healthy cluster that remain with all of `together` active.
+/// The number can depend on which node leads.
 pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
     let left_under = |leader: u16| {
         let role = |node: u16| if node == leader { WireRole::Leader } else { WireRole::Follower };
@@ -107,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_is_the_one_of_the_highest_term() {
+    fn leader_has_highest_term() {
         let statuses = [status(1, WireRole::Leader, 4), status(2, WireRole::Leader, 5), status(3, WireRole::Follower, 5)];
         assert_eq!(nodes_of(FaultKind::KillLeader, &statuses), [2]);
         assert_eq!(nodes_of(FaultKind::KillFollower, &statuses), [3]);
@@ -115,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_minority_is_what_the_others_can_do_without_and_a_majority_what_they_cannot() {
+    fn minority_keeps_quorum_and_majority_breaks_it() {
         let statuses: Vec<_> =
             (1..=7).map(|node| status(node, if node == 3 { WireRole::Leader } else { WireRole::Follower }, 4)).collect();
         for (kind, of_five, of_seven) in [
@@ -128,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_leader_nothing_fires() {
+    fn no_target_without_leader() {
         let statuses = [status(1, WireRole::Candidate, 4), status(2, WireRole::Follower, 4)];
         for kind in FaultKind::ALL {
             assert!(nodes_of(kind, &statuses).is_empty(), "{}", kind.name());

@@ -1,11 +1,13 @@
-//! When buyers arrive: the share of all arrivals that have come by a given share of the time.
+//! Arrival curves: the cumulative share of buyers as a function of elapsed time.
 //!
-//! The curve `casn2024` goes through the running totals of applicants that BKN, the civil-service agency, published for the
-//! registration of 2024 (domain.md names them): 2,922,336 by 5 September 08:00 WIB, 3,279,427 by 6 September 20:00,
-//! 3,963,832 at the end, 10 September 23:59. Registration opened on 20 August; the hour is not published, 00:00 is taken.
+//! The `casn2024` curve passes through the running totals of applicants that BKN, the civil-service
+//! agency, published for the 2024 registration: 2,922,336 by 5 September 08:00 WIB, 3,279,427 by 6
+//! September 20:00, and 3,963,832 at the close, 10 September 23:59. Registration opened on 20
+//! August. The hour is not published, so 00:00 is assumed.
 //!
-//! Between two published totals nothing is known. There the arrivals follow the time of day, quiet at night and highest in
-//! the evening (`DAY_SWING`, `DAY_PEAK_HOURS`): an assumption of ours, scaled so that every published total is met.
+//! There is no data between two published totals. The curve assumes a daily cycle there, quiet at
+//! night and busiest in the evening (`DAY_SWING`, `DAY_PEAK_HOURS`), scaled to meet every published
+//! total.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,13 +21,14 @@ pub const CASN2024_TOTALS: [(f64, f64); 4] = [
     (21.0 * 24.0 + 23.0 + 59.0 / 60.0, 3_963_832.0),
 ];
 
-/// The busiest hour has 1 + this times the day's mean, the quietest 1 − this.
+/// The busiest hour has 1 + this times the day's mean rate, and the quietest 1 − this.
 const DAY_SWING: f64 = 0.7;
-/// Hour of the day that is busiest.
+/// The busiest hour of the day.
 const DAY_PEAK_HOURS: f64 = 20.0;
 
-/// From when to when, as shares of the time, the rate climbs to the surge's, and how many times the rate before it that is. The climb
-/// is slow enough to show on its way what the cluster can serve, wherever that is between the two.
+/// The start and end of a surge's ramp, as shares of the time, and its peak as a multiple of the
+/// base rate. The ramp is slow enough to reveal the cluster's capacity, wherever that lies between
+/// the two rates.
 const SURGE_CLIMBS_FROM: f64 = 0.15;
 const SURGE_FROM: f64 = 0.4;
 const SURGE: f64 = 3.0;
@@ -37,11 +40,11 @@ pub enum Arrivals {
     Casn2024,
     /// The same rate throughout.
     Steady,
-    /// One rate, then more and more, and for the last three fifths of the time three times the first.
+    /// A base rate, a ramp, and three times the base rate for the last three fifths of the time.
     Surge,
 }
 
-/// Of the whole time, in units of the first rate.
+/// The mean rate of a surge, as a multiple of its base rate.
 const SURGE_MEAN: f64 =
     SURGE_CLIMBS_FROM + (SURGE_FROM - SURGE_CLIMBS_FROM) * f64::midpoint(1.0, SURGE) + SURGE * (1.0 - SURGE_FROM);
 
@@ -88,7 +91,7 @@ fn activity_by(hour: f64) -> f64 {
     hour + DAY_SWING * (wave(hour) - wave(0.0))
 }
 
-/// The mean rate of a surge that has `highest` arrivals a second at its highest.
+/// The mean rate of a surge that peaks at `highest` arrivals a second.
 #[must_use]
 pub fn mean_of_surge(highest: u32) -> u32 {
     floor((f64::from(highest) * SURGE_MEAN / SURGE).round())
@@ -112,7 +115,7 @@ fn floor(value: f64) -> u32 {
     value as u32
 }
 
-/// Draws yes with the probability of `share`.
+/// Returns true with probability `share`.
 pub fn draw(rng: &mut impl rand::RngExt, share: Share) -> bool {
     rng.random_range(0..Share::WHOLE) < share.ppm()
 }
@@ -122,14 +125,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_curve_meets_every_published_total() {
+    fn curve_meets_every_published_total() {
         for (hour, total) in CASN2024_TOTALS {
             assert!((applicants_by(hour) - total).abs() < 1.0, "at hour {hour}: {} instead of {total}", applicants_by(hour));
         }
     }
 
     #[test]
-    fn arrivals_never_run_backwards_and_end_complete() {
+    fn arrivals_are_monotonic_and_complete() {
         for arrivals in [Arrivals::Casn2024, Arrivals::Steady, Arrivals::Surge] {
             let counts: Vec<u32> = (0..=60_000).step_by(7).map(|ms| arrived_by(arrivals, 144_000, ms, 60_000)).collect();
             assert!(counts.is_sorted());
@@ -139,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_surge_brings_three_times_as_many_in_the_same_time_and_climbs_to_that() {
+    fn surge_ramps_to_three_times_base_rate() {
         let in_a_tenth_from = |share| Arrivals::Surge.share_by(share + 0.1) - Arrivals::Surge.share_by(share);
         let ratio = |share| in_a_tenth_from(share) / in_a_tenth_from(0.0);
         for (share, times) in [(0.05, 1.0), (0.225, 2.0), (0.4, 3.0), (0.9, 3.0)] {

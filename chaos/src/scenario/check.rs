@@ -1,4 +1,4 @@
-//! Bounds of a scenario's values, each broken one named by its key.
+//! Validation of a scenario's values. Each error names the offending key.
 
 mod parameters;
 
@@ -22,19 +22,19 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_clients(scenario)?;
     check_faults(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
-    ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, is {share}");
-    ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be 1 or more, is {}", scenario.bounds.p99_factor);
+    ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
+    ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be at least 1, but is {}", scenario.bounds.p99_factor);
     // A disk cannot be unmounted while its files are being counted.
     ensure!(
         !scenario.bounds.need_footprints() || !scenario.faults.need_disks(),
-        "bounds.growth and bounds.memory cannot go with faults of disks"
+        "bounds.growth and bounds.memory cannot be combined with disk faults"
     );
     check_guards(scenario)
 }
 
 fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = !name.is_empty() && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
-    ensure!(is_plain, "name must be of a-z 0-9 -, is {name:?}");
+    ensure!(is_plain, "name must consist of a-z, 0-9 and -, but is {name:?}");
     within("name (length)", name.len(), 1, limits::NAME_CHARS_MAX)
 }
 
@@ -94,13 +94,17 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     let mut codes: Vec<&str> = series.iter().map(|one| one.code.as_str()).collect();
     codes.sort_unstable();
     codes.dedup();
-    ensure!(codes.len() == series.len(), "traffic.series: two have the same code");
+    ensure!(codes.len() == series.len(), "traffic.series: two series have the same code");
     let whole: u32 = series.iter().map(|one| one.share.ppm()).sum();
-    ensure!(whole == Share::WHOLE, "traffic.series: the shares must add up to 100%, are {} parts per million", whole);
+    ensure!(whole == Share::WHOLE, "traffic.series: the shares must add up to 100%, but add up to {whole} parts per million");
     let is_crockford = |b: u8| b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'));
     for one in series {
         let is_code = one.code.len() == 3 && one.code.bytes().all(is_crockford);
-        ensure!(is_code, "traffic.series: code must be three of 0-9 A-Z without I L O U, is {:?}", one.code);
+        ensure!(
+            is_code,
+            "traffic.series: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is {:?}",
+            one.code
+        );
         within("traffic.series.capacity", one.capacity, 1, 1_000_000_000)?;
         within("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
     }
@@ -142,7 +146,7 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Each has one of its own to fire beside, whomever the others draw.
+/// Each `beside` fault needs its own host fault to overlap with, whichever hosts the others draw.
 fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
     let count = |faults: &dyn Fn(&&RandomFaults) -> bool| random.iter().filter(faults).map(|one| one.count).sum::<u32>();
     let beside = count(&|one| one.beside);
@@ -150,7 +154,7 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
         let (name, suitable) = (one.kind.name(), count(&|host| !host.beside && one.kind.can_be_beside(host.kind)));
         ensure!(
             suitable >= beside,
-            "faults.random.beside: of {beside} that fire beside others each needs its own, and {suitable} suit {name}"
+            "faults.random.beside: each of {beside} faults needs its own host, but only {suitable} can overlap with {name}"
         );
     }
     Ok(())
@@ -161,35 +165,36 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     within("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
     within("faults.when.required", when.required, 0, when.times)?;
     span_within("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
-    ensure!(!when.state.0.is_empty(), "faults.when.state: it names no state, and would always be true");
+    ensure!(!when.state.0.is_empty(), "faults.when.state names no measure, so it would always be true");
     for threshold in when.state.0.values() {
         within("faults.when.state: at_least", threshold.at_least, 1, u64::MAX)?;
         let again_below = threshold.again_below.unwrap_or(threshold.at_least);
         within("faults.when.state: again_below", again_below, 1, threshold.at_least)?;
     }
-    ensure!(!when.faults.is_empty(), "faults.when.faults: there are none");
+    ensure!(!when.faults.is_empty(), "faults.when.faults is empty; add at least one fault");
     for (at, one) in when.faults.iter().enumerate() {
         span_within("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
         span_within("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_LASTS_MAX)?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
-        let (name, means) = (one.kind.name(), one.kind.hurt().means());
-        let other = when.faults[..at].iter().find(|other| other.kind.hurt().means() == means);
+        let (name, group) = (one.kind.name(), one.kind.hurt().means());
+        let other = when.faults[..at].iter().find(|other| other.kind.hurt().means() == group);
         ensure!(
             other.is_none(),
-            "faults.when.faults: {name} and {} overlap, and what undoes one would undo the other",
+            "faults.when.faults: {name} and {} overlap, and undoing one would undo the other",
             other.map_or("", |other| other.kind.name())
         );
         ensure!(
             one.kind.leaves_majority_alone() || when.faults.len() == 1,
-            "faults.when.faults: {name} leaves a majority only while nothing else is broken"
+            "faults.when.faults: {name} must be the only fault, or no majority may remain"
         );
     }
     let latest = phase.get().checked_sub(when.length().get());
     let shown = humantime::format_duration;
-    let latest = latest.with_context(|| format!("faults.when.faults last {}, phases.faults {phase}", when.length()))?;
+    let latest =
+        latest.with_context(|| format!("faults.when.faults last {}, longer than phases.faults ({phase})", when.length()))?;
     ensure!(
         when.fires_within(phase).get() <= latest,
-        "faults.when.within must be at most {}, so that its faults are undone before the phase ends, is {}",
+        "faults.when.within must be at most {}, so that its faults are undone before the phase ends, but is {}",
         shown(latest),
         when.fires_within(phase)
     );
@@ -198,7 +203,7 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
 
 fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
     let (guards, nodes) = (&scenario.guards, scenario.cluster.nodes);
-    // A guard below the run's own length, with the longest delays that can be drawn, would stop every run.
+    // A guard shorter than the run itself, with the longest possible delays, would stop every run.
     let length = scenario.traffic_length() + scenario.stay_max();
     span_within("guards.wall_time", guards.wall_time, length, limits::WALL_TIME_MAX)?;
     if let Some(margin) = guards.quorum_margin {
@@ -213,7 +218,7 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
 
 fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Parameters) -> anyhow::Result<()> {
     let (nodes, least, name) = (scenario.cluster.nodes, kind.nodes_min(), kind.name());
-    ensure!(nodes >= least, "{key}: {name} needs a cluster of {least} nodes at least, has {nodes}");
+    ensure!(nodes >= least, "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}");
     parameters::check(key, scenario, kind, parameters)
 }
 
@@ -225,12 +230,12 @@ fn planned(scenario: &Scenario, kind: FaultKind) -> u32 {
 }
 
 fn within<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> anyhow::Result<()> {
-    ensure!(value >= min && value <= max, "{key} must be {min} to {max}, is {value}");
+    ensure!(value >= min && value <= max, "{key} must be {min} to {max}, but is {value}");
     Ok(())
 }
 
 fn span_within(key: &str, value: Span, min: Duration, max: Duration) -> anyhow::Result<()> {
     let shown = humantime::format_duration;
-    ensure!(value.get() >= min && value.get() <= max, "{key} must be {} to {}, is {value}", shown(min), shown(max));
+    ensure!(value.get() >= min && value.get() <= max, "{key} must be {} to {}, but is {value}", shown(min), shown(max));
     Ok(())
 }

@@ -1,14 +1,14 @@
-//! Named steps of a node's work at which a drill may end it.
+//! Crash points: named steps in a node's code at which a drill can abort it.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// As the system names it: `"log.append.before_done"`.
+/// A crash point, by the name that the node uses: `"log.append.before_done"`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct CrashPoint(&'static str);
 
 impl CrashPoint {
-    /// Those that a running node comes by.
+    /// The crash points that a running node can reach.
     pub const ALL: [&str; 15] = [
         "log.append.before_write",
         "log.append.before_done",
@@ -36,19 +36,19 @@ impl CrashPoint {
         self.0
     }
 
-    /// Reached when a snapshot is built, and the log is purged behind it.
+    /// Whether the point is reached only when a snapshot is built and the log is purged behind it.
     #[must_use]
     pub fn is_of_snapshots(self) -> bool {
         ["snapshot.build", "snapshot.remove", "log.purge"].iter().any(|step| self.0.starts_with(step))
     }
 }
 
-/// (Derived, it would borrow from what is read, for the sake of the name.)
+/// Not derived, because a derived implementation would borrow the name from its input.
 impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         let known = Self::ALL.into_iter().find(|name| *name == text);
-        let told = || D::Error::custom(format!("{text:?} is no crash point; they are {}", Self::ALL.join(", ")));
-        known.map(Self).ok_or_else(told)
+        let unknown = || D::Error::custom(format!("{text:?} is not a crash point; expected one of {}", Self::ALL.join(", ")));
+        known.map(Self).ok_or_else(unknown)
     }
 }

@@ -1,70 +1,72 @@
-//! What kinds of faults do to nodes and to what is between them, and by what means.
+//! Fault effects, and the exclusion groups that decide which faults may overlap.
 
-/// What a fault does, and how it is undone.
+/// The effect of a fault, and how it is undone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hurt {
-    /// Processes end, and are started again.
+    /// Terminates processes, then restarts them.
     Ends,
-    /// Processes are stopped, and resumed.
+    /// Pauses processes, then resumes them.
     Pauses,
-    /// Bytes between nodes are kept back, and sent on; or lost.
+    /// Partitions nodes. Traffic is either held until the heal or dropped.
     Cuts,
-    /// Connections between nodes end, and are made anew.
+    /// Resets the connections between nodes, which then reconnect.
     Resets,
-    /// Bytes between nodes are delayed.
+    /// Delays traffic between nodes.
     Slows,
-    /// Packets between nodes are lost.
+    /// Drops packets between nodes.
     LosesPackets,
-    /// Packets between nodes are changed.
+    /// Corrupts packets between nodes.
     CorruptsPackets,
-    /// Processes end with their disks' power, and are started on what the disks kept.
+    /// Kills processes and discards their unsynced writes, then restarts them.
     CutsPower,
-    /// Disks stand still, and go on.
+    /// Freezes disks, then thaws them.
     StallsDisks,
-    /// Disks fail, and processes end by it; they are started when the disks are well.
+    /// Fails every disk access, so that processes exit. They restart once the disks work again.
     FailsDisks,
-    /// Disks are full, and processes end by it; they are started when there is room.
+    /// Fills disks, so that processes exit. They restart once there is free space.
     FillsDisks,
-    /// Disks have less room than their floor, and then more.
+    /// Takes free disk space below the floor, then restores it.
     LowersDisks,
-    /// Clocks are wrong, and set right.
+    /// Skews clocks, then corrects them.
     WrongsClocks,
-    /// Files are damaged while processes are down, and mended after processes have refused them.
+    /// Corrupts files while processes are down, and repairs them after the processes have refused
+    /// them.
     Damages,
-    /// Disks are emptied while processes are down, and who comes back is another member.
+    /// Wipes disks while processes are down. Each node rejoins as a new member.
     LosesDisks,
-    /// Processes end at a step of their work, and are started again.
+    /// Aborts processes at a crash point, then restarts them.
     Crashes,
-    /// Processes end at each step of one piece of work, and are started again.
+    /// Aborts processes at each step of a snapshot install, then restarts them.
     InterruptsInstalls,
-    /// Processes end while they hand over, and are started again.
+    /// Kills processes during a leadership transfer, then restarts them.
     EndsHandovers,
-    /// Processes are let at a processor now and then, and then again whenever they want.
+    /// Throttles the CPU of processes, then lifts the limit.
     LimitsCpu,
-    /// Processes may have so much memory, and those that the kernel kills for it are started when they may have more.
+    /// Limits the memory of processes. Any that the kernel kills restart once the limit is lifted.
     LimitsMemory,
-    /// Processes may open no more files and connections, and may end by it; they are started when they may again.
+    /// Exhausts the file descriptors of processes. Any that exit restart once the limit is lifted.
     LimitsDescriptors,
-    /// Disks stand still and go on by turns.
+    /// Alternately freezes and thaws disks.
     SlowsDisks,
-    /// Processes end, and are started on a log whose last write is half there.
+    /// Kills processes, and restarts them on a log whose last write is torn.
     TearsLogs,
-    /// Processes end while they start, again and again, and are then left alone.
+    /// Kills processes repeatedly during start-up, then lets them run.
     EndsStarts,
-    /// Nodes are drained, and undrained.
+    /// Drains nodes, then undrains them.
     Drains,
-    /// Processes are started with what is another's, and with their own after they have refused.
+    /// Starts processes with a wrong id or data directory, then correctly once they have refused.
     StartsWrongly,
-    /// Notices of payments are kept back, and sent all at once.
+    /// Withholds payment notifications, then sends them all at once.
     StopsNotices,
-    /// Notices of payments are delayed.
+    /// Delays payment notifications.
     SlowsNotices,
 }
 
-/// By what means it hurts. Of one means, what undoes one fault would undo another that is still on.
+/// The mechanism that a fault uses. Faults of one group cannot overlap, because undoing one would
+/// undo the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Means {
-    /// Ends processes, or the disks under them, and brings them back.
+    /// Takes processes or their disks down, and brings them back.
     Processes,
     Pauses,
     Links,

@@ -1,4 +1,5 @@
-//! The five failures of September 2024 by their names: a scenario says which of them its run must have been in the way of.
+//! Names of the five failures of September 2024. A scenario lists those whose situation its run
+//! must bring about.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,10 +14,10 @@ pub enum FailureOf2024 {
 }
 
 impl FailureOf2024 {
-    /// In the order of the published accounts.
+    /// In the order of the published reports.
     pub const ALL: [Self; 5] = [Self::PaidButNoQuota, Self::PaidTwice, Self::BurnedStamp, Self::Unreachable, Self::Unknown];
 
-    /// As in scenarios and verdicts.
+    /// The name used in scenarios and verdicts.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -34,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_has_one_name_in_scenarios_and_verdicts() {
+    fn name_matches_serialised_form() {
         for failure in FailureOf2024::ALL {
             assert_eq!(serde_json::to_value(failure).unwrap(), failure.name());
         }

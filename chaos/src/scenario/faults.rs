@@ -1,4 +1,4 @@
-//! What is broken when, and what must have landed.
+//! The `[faults]` and `[required]` tables: the faults to inject, and how many must take effect.
 
 use std::collections::BTreeMap;
 use std::ops::Not;
@@ -10,25 +10,25 @@ use super::{CrashPoint, FaultKind, FaultsWhen, Hurt, Limit, Means, Packets, Para
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
-    /// Spread over the phase, in an order and at moments drawn from the seed.
+    /// Faults spread over the phase. The seed chooses their order and times.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub random: Vec<RandomFaults>,
-    /// At given moments after the phase began.
+    /// Faults at fixed times from the start of the phase.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub at: Vec<FaultAt>,
-    /// When the product is in a state.
+    /// Faults that fire when the cluster is in a given state.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub when: Vec<FaultsWhen>,
 }
 
 impl Faults {
-    /// The links between the nodes must be the tool's own.
+    /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn need_network(&self) -> bool {
         self.kinds().any(|kind| kind.hurt().means() == Means::Links)
     }
 
-    /// Each node must have a disk that the tool made.
+    /// Whether each node needs a disk that the tool created.
     #[must_use]
     pub fn need_disks(&self) -> bool {
         let is_of_disks = |hurt| {
@@ -45,19 +45,19 @@ impl Faults {
         self.kinds().any(|kind| is_of_disks(kind.hurt()))
     }
 
-    /// They limit what control groups can limit.
+    /// Whether a fault needs control groups.
     #[must_use]
     pub fn need_groups(&self) -> bool {
         self.kinds().any(|kind| matches!(kind.hurt(), Hurt::LimitsCpu | Hurt::LimitsMemory))
     }
 
-    /// Another process' limit of descriptors must be the tool's to set.
+    /// Whether the tool must be able to set another process's descriptor limit.
     #[must_use]
     pub fn need_descriptors(&self) -> bool {
         self.kinds().any(|kind| kind.hurt() == Hurt::LimitsDescriptors)
     }
 
-    /// The nodes' program must be one that a drill can control from within.
+    /// Whether the node binary needs the `drill-controls` feature.
     #[must_use]
     pub fn need_controls(&self) -> bool {
         self.kinds().any(|kind| matches!(kind.hurt(), Hurt::WrongsClocks | Hurt::Crashes | Hurt::InterruptsInstalls))
@@ -74,20 +74,20 @@ impl Faults {
 pub struct RandomFaults {
     pub kind: FaultKind,
     pub count: u32,
-    /// It is undone after a time drawn from these: a node is started or resumed, a cut is healed.
+    /// The time until the fault is undone is drawn from this range.
     pub lasts_min: Span,
     pub lasts_max: Span,
-    /// Of links that are slowed: each way, and up to half of it more.
+    /// See [`Parameters::delay`].
     pub delay: Option<Span>,
-    /// Of clocks: by how much they are wrong.
+    /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// Of processes that end at a step of their work: which.
+    /// For crashes: the crash point.
     pub point: Option<CrashPoint>,
-    /// Of processes that get less of the machine: how much.
+    /// For resource limits: the limit.
     pub limit: Option<Limit>,
-    /// Of links that lose or change what they carry.
+    /// For lossy and corrupting links.
     pub packets: Option<Packets>,
-    /// It fires while another of these lasts, that the seed draws.
+    /// Each fires during another random fault, its host, which the seed chooses.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub beside: bool,
 }
@@ -99,17 +99,17 @@ pub struct FaultAt {
     pub at: Span,
     pub lasts: Span,
     pub delay: Option<Span>,
-    /// Of links that lose or change what they carry.
+    /// For lossy and corrupting links.
     pub packets: Option<Packets>,
-    /// Of clocks: by how much they are wrong.
+    /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// Of processes that end at a step of their work: which.
+    /// For crashes: the crash point.
     pub point: Option<CrashPoint>,
-    /// Of processes that get less of the machine: how much.
+    /// For resource limits: the limit.
     pub limit: Option<Limit>,
-    /// Picks among several possible targets: this modulo their number. Without it, drawn from the seed.
+    /// Selects among the possible targets, modulo their number. By default the seed chooses.
     pub choice: Option<u32>,
-    /// It does not wait for the end of one that lasts, if both can be on at once.
+    /// The fault does not wait for an earlier one to be undone, if the two can overlap.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub beside: bool,
 }
@@ -130,18 +130,19 @@ impl FaultAt {
     }
 }
 
-/// What must have happened, or the run is inconclusive.
+/// Minimum counts. A run that does not meet them is inconclusive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub struct Required {
-    /// Snapshots that a node took over from another one.
+    /// Snapshots that a node must install from another.
     #[serde(default)]
     pub snapshot_installs: u32,
-    /// So many of a kind must have landed.
+    /// Faults of each kind that must take effect.
     #[serde(flatten)]
     pub faults: BTreeMap<FaultKind, u32>,
 }
 
 impl Required {
-    /// As [`RequiredFault::kind`](crate::history::RequiredFault), beside the kinds of faults.
+    /// The [`RequiredFault::kind`](crate::history::RequiredFault) that stands for snapshot
+    /// installs.
     pub const SNAPSHOT_INSTALLS: &str = "snapshot_installs";
 }

@@ -1,4 +1,4 @@
-//! What stops a run before its end: `[guards]`.
+//! The `[guards]` table: limits that stop a run early.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,23 +8,24 @@ use super::{Size, Span};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Guards {
-    /// The whole run, judgement left out.
+    /// Duration of the whole run, not counting the check.
     pub wall_time: Span,
-    /// The run's folder.
+    /// Size of the run folder.
     pub disk: Size,
-    /// No node answers for so long, although not all of them were told to end.
+    /// Time without a response from any node, unless the tool has stopped them all.
     pub no_contact: Option<Span>,
-    /// A fault that would leave fewer nodes than a majority and this is not fired.
+    /// A fault does not fire if it would leave fewer nodes than a majority plus this many.
     pub quorum_margin: Option<u16>,
     pub money_at_risk: Option<MoneyAtRisk>,
 }
 
-/// Money that was received and is neither issued for nor paid back, by the sums that the nodes report.
+/// Money that was received but neither issued as stamps nor refunded, according to the totals that
+/// the nodes report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct MoneyAtRisk {
     pub above_idr: u64,
-    /// It must stay above for so long.
+    /// How long it must stay above that amount.
     pub lasts: Span,
 }
 
@@ -32,7 +33,7 @@ impl Default for Guards {
     fn default() -> Self {
         Self {
             wall_time: Span::from_millis(10 * 60 * 1_000),
-            disk: Size::try_from("8GiB".to_owned()).expect("a size with its unit"),
+            disk: Size::try_from("8GiB".to_owned()).expect("the default size is valid"),
             no_contact: None,
             quorum_margin: None,
             money_at_risk: None,
@@ -41,7 +42,7 @@ impl Default for Guards {
 }
 
 impl Guards {
-    /// How many of `nodes` each fault must leave. `None`: it does not matter.
+    /// How many of `nodes` each fault must leave, or `None` if there is no such guard.
     #[must_use]
     pub fn nodes_left_min(&self, nodes: u16) -> Option<u16> {
         self.quorum_margin.map(|margin| nodes / 2 + 1 + margin)

@@ -1,10 +1,11 @@
-//! The kinds of faults: what each does, to whom, and what it leaves.
+//! Fault kinds, each with its effect, its target and the cluster size that it needs.
 
 use serde::{Deserialize, Serialize};
 
 use super::Hurt;
 
-/// One row a kind: its name in scenarios, its [`Hurt`], the role of its target, and the nodes that it needs.
+/// Takes one row for each kind: its name in scenarios, its [`Hurt`], the role of its target, and
+/// the minimum cluster size.
 macro_rules! kinds {
     ($( $(#[$doc:meta])* $kind:ident $name:literal $hurt:ident $role:literal $nodes_min:literal; )*) => {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
@@ -25,14 +26,15 @@ macro_rules! kinds {
                 match self { $( Self::$kind => Hurt::$hurt, )* }
             }
 
-            /// The role that the target must have for the fault to count; empty: any.
+            /// The role that the target must have for the fault to count. Empty means any role.
             #[must_use]
             pub const fn role(self) -> &'static str {
                 match self { $( Self::$kind => $role, )* }
             }
 
-            /// Nodes that it needs at least. Of two, neither has a majority without the other, and one clock is half of all. Of three, a
-            /// minority is one, which other kinds hit. Of four, a ring of majorities is all but a mesh.
+            /// The minimum cluster size. With two nodes, neither has a majority without the other,
+            /// and one clock is half of all clocks. With three, a minority is a single node, which
+            /// other kinds already cover. With four, a ring of majorities is almost a full mesh.
             #[must_use]
             pub const fn nodes_min(self) -> u16 {
                 match self { $( Self::$kind => $nodes_min, )* }
@@ -44,122 +46,132 @@ macro_rules! kinds {
 kinds! {
     /// SIGKILL to the node that leads when the fault fires.
     KillLeader "kill-leader" Ends "leader" 1;
-    /// SIGKILL to one node that follows.
+    /// SIGKILL to one follower.
     KillFollower "kill-follower" Ends "follower" 2;
-    /// SIGKILL at once to as many nodes as the others can do without.
+    /// SIGKILL to the largest minority at once.
     KillMinority "kill-minority" Ends "" 5;
-    /// SIGKILL at once to so many that the others can decide nothing.
+    /// SIGKILL to so many nodes at once that no quorum remains.
     KillMajority "kill-majority" Ends "" 3;
     /// SIGKILL to all nodes at once.
     KillAll "kill-all" Ends "" 1;
-    /// SIGTERM to the leader: an orderly stop, which must hand over and exit with 0.
+    /// SIGTERM to the leader, which must transfer leadership and exit with 0.
     StopLeader "stop-leader" Ends "leader" 1;
-    /// SIGTERM to one node that follows, which must exit with 0.
+    /// SIGTERM to one follower, which must exit with 0.
     StopFollower "stop-follower" Ends "follower" 2;
-    /// SIGSTOP to the leader, and SIGCONT after: it takes itself for the leader until it hears better.
+    /// SIGSTOP to the leader, then SIGCONT. It believes that it leads until it learns otherwise.
     PauseLeader "pause-leader" Pauses "leader" 1;
     PauseFollower "pause-follower" Pauses "follower" 2;
-    /// Nothing passes between the leader and its peers; it still hears its clients.
+    /// Partitions the leader from its peers. Clients can still reach it.
     IsolateLeader "isolate-leader" Cuts "leader" 3;
     IsolateFollower "isolate-follower" Cuts "follower" 3;
-    /// Nothing passes between as many nodes as the others can do without, and the others; within each half all is well.
+    /// Partitions the largest minority from the rest. Each side stays connected.
     IsolateMinority "isolate-minority" Cuts "" 5;
-    /// What the leader sends to its peers is not heard; what they send is.
+    /// Blocks what the leader sends to its peers, but not what they send to it.
     MuteLeader "mute-leader" Cuts "leader" 3;
-    /// What its peers send to the leader is not heard; what it sends is.
+    /// Blocks what the peers send to the leader, but not what it sends to them.
     DeafenLeader "deafen-leader" Cuts "leader" 3;
-    /// What the leader sends to one follower is not heard; all else is. The leader counts as away: the others hear each other.
+    /// Blocks what the leader sends to one follower. The leader counts as unavailable, because the
+    /// other nodes still reach each other.
     MuteLeaderToOne "mute-leader-to-one" Cuts "leader" 3;
-    /// One node hears all others, which are in two halves that do not hear each other.
+    /// Splits the cluster into two halves that are connected only through one node.
     Bridge "bridge" Cuts "" 3;
-    /// Each node hears a majority, and no two the same one.
+    /// Lets each node reach a different majority.
     MajoritiesRing "majorities-ring" Cuts "" 5;
-    /// A follower is cut off and joined again, over and over.
+    /// Isolates and reconnects a follower repeatedly.
     FlapFollower "flap-follower" Cuts "follower" 3;
-    /// Connections between the leader and its peers are reset, those that there are and those that they make anew.
+    /// Resets the leader's peer connections, including new ones.
     ResetLeader "reset-leader" Resets "leader" 3;
-    /// What the leader and its peers send each other comes later.
+    /// Delays traffic between the leader and its peers.
     SlowLeader "slow-leader" Slows "leader" 3;
-    /// Between all nodes packets are lost, and others overtaken or doubled.
+    /// Drops, reorders and duplicates packets between all nodes.
     LossyLinks "lossy-links" LosesPackets "" 3;
-    /// Between all nodes bytes are changed on their way, and what has them is thrown away by its receiver.
+    /// Changes bytes in packets between all nodes. The receiver discards those packets.
     CorruptLinks "corrupt-links" CorruptsPackets "" 3;
-    /// The leader ends, and its disk forgets what was not synced.
+    /// Kills the leader, and discards the writes that it had not synced.
     PowerCutLeader "power-cut-leader" CutsPower "leader" 1;
     PowerCutFollower "power-cut-follower" CutsPower "follower" 2;
-    /// The same, of all nodes at once.
+    /// Cuts the power of all nodes at once.
     PowerCutAll "power-cut-all" CutsPower "" 1;
-    /// Nothing that the leader writes reaches its disk, and it waits; it still hears everybody.
+    /// Freezes the leader's disk, so that its writes block. Its network is unaffected.
     StallDiskLeader "stall-disk-leader" StallsDisks "leader" 3;
     StallDiskFollower "stall-disk-follower" StallsDisks "follower" 2;
-    /// Every access of the leader to its disk fails: it must end by itself, with the exit code that says so.
+    /// Fails every disk access of the leader, which must exit with the code for storage errors.
     FailDiskLeader "fail-disk-leader" FailsDisks "leader" 1;
     FailDiskFollower "fail-disk-follower" FailsDisks "follower" 2;
-    /// Nothing is left of the leader's disk: it lives on what it took before, and then ends by itself with the exit code that says so.
+    /// Fills the leader's disk. The leader survives on preallocated space, then exits with the code
+    /// for storage errors.
     FillDiskLeader "fill-disk-leader" FillsDisks "leader" 1;
     FillDiskFollower "fill-disk-follower" FillsDisks "follower" 2;
-    /// The leader's disk has less room than its floor: it must hand over.
+    /// Takes the leader's free disk space below the floor. It must transfer leadership.
     LowDiskLeader "low-disk-leader" LowersDisks "leader" 3;
-    /// All disks have less room than their floor: new orders must be refused, and money be taken.
+    /// Takes free space below the floor on all nodes. They must reject new orders and still accept
+    /// payments.
     LowDiskAll "low-disk-all" LowersDisks "" 1;
     /// The leader's clock jumps ahead by `offset`, and back.
     ClockAheadLeader "clock-ahead-leader" WrongsClocks "leader" 3;
     /// The leader's clock jumps back by `offset`, and ahead again.
     ClockBehindLeader "clock-behind-leader" WrongsClocks "leader" 3;
-    /// The leader's clock is right and `offset` ahead in turn.
+    /// The leader's clock alternates between correct and `offset` ahead.
     ClockStrobeLeader "clock-strobe-leader" WrongsClocks "leader" 3;
-    /// The leader's clock runs so fast that it gains `offset` while it lasts.
+    /// The leader's clock runs fast, so that it gains `offset` during the fault.
     ClockFastLeader "clock-fast-leader" WrongsClocks "leader" 3;
-    /// A follower is killed, and its log has other bits when it is back.
+    /// Kills a follower, and flips bits in its log.
     FlipLogFollower "flip-log-follower" Damages "follower" 3;
-    /// A follower is killed, and its ledger has other bits when it is back.
+    /// Kills a follower, and flips bits in its ledger.
     FlipLedgerFollower "flip-ledger-follower" Damages "follower" 3;
-    /// A follower is killed, and its disk is empty: it is nobody when it is started, and comes back as a new member, by a token.
+    /// Kills a follower, and wipes its disk. It loses its identity, and rejoins as a new member
+    /// with a join token.
     LoseDiskFollower "lose-disk-follower" LosesDisks "follower" 3;
-    /// The leader's process ends at `point` of its work.
+    /// Aborts the leader when it next reaches `point`.
     CrashLeader "crash-leader" Crashes "leader" 1;
     CrashFollower "crash-follower" Crashes "follower" 2;
-    /// A follower is away until only a snapshot helps it, and ends at three steps of taking it over.
+    /// Keeps a follower down until it needs a snapshot, then aborts it at three steps of the
+    /// install.
     CrashInstallFollower "crash-install-follower" InterruptsInstalls "follower" 3;
-    /// SIGKILL to a leader that is handing its office over.
+    /// SIGKILL to the leader during a leadership transfer.
     KillHandover "kill-handover" EndsHandovers "leader" 2;
-    /// The leader is given `limit` of a processor, whatever it wants to do.
+    /// Throttles the leader to `limit` of a core.
     LimitCpuLeader "limit-cpu-leader" LimitsCpu "leader" 3;
     LimitCpuFollower "limit-cpu-follower" LimitsCpu "follower" 2;
-    /// The leader may have `limit` of memory: the kernel takes back what it can, and kills a process that wants more.
+    /// Caps the leader's memory at `limit`. The kernel reclaims what it can, and kills the process
+    /// if that is not enough.
     LimitMemoryLeader "limit-memory-leader" LimitsMemory "leader" 1;
     LimitMemoryFollower "limit-memory-follower" LimitsMemory "follower" 2;
-    /// The leader may open `limit` descriptors more than it has, which somebody else takes by calling it.
+    /// Allows the leader `limit` more descriptors than it has open, and uses them up with idle
+    /// connections.
     LimitDescriptorsLeader "limit-descriptors-leader" LimitsDescriptors "leader" 1;
     LimitDescriptorsFollower "limit-descriptors-follower" LimitsDescriptors "follower" 2;
-    /// The leader's disk stands still for `delay`, again and again, with a moment in between.
+    /// Freezes the leader's disk for `delay` repeatedly, with a brief thaw in between.
     SlowDiskLeader "slow-disk-leader" SlowsDisks "leader" 1;
-    /// A follower is killed, and its log ends in half a record when it is back.
+    /// Kills a follower, and restarts it on a log that ends in half a record.
     TearLogFollower "tear-log-follower" TearsLogs "follower" 2;
-    /// The leader is killed, and again at drawn moments of each new start, for as long as it lasts.
+    /// Kills the leader, and again at a random moment of each start until the fault ends.
     CrashLoopLeader "crash-loop-leader" EndsStarts "leader" 1;
-    /// The leader is drained, and must hand over; then that is taken back.
+    /// Drains the leader, which must transfer leadership, then undrains it.
     DrainLeader "drain-leader" Drains "leader" 2;
-    /// A follower is started under the id of another node, and must refuse.
+    /// Starts a follower with another node's id. It must refuse to run.
     WrongIdFollower "wrong-id-follower" StartsWrongly "follower" 3;
-    /// A follower is started on the data directory of another node that runs, and must find it locked.
+    /// Starts a follower on the data directory of a running node. It must find the directory
+    /// locked.
     WrongDiskFollower "wrong-disk-follower" StartsWrongly "follower" 3;
-    /// A follower is started on a backup of its data directory, which lacks what it has acknowledged since, and must end.
+    /// Starts a follower on a backup that lacks entries which it has since acknowledged. It must
+    /// exit.
     OldDiskFollower "old-disk-follower" StartsWrongly "follower" 3;
-    /// The payment provider takes money and tells no node of it; then all its notices come at once.
+    /// The payment provider takes payments and withholds its notifications, then sends them all at
+    /// once.
     ProviderDown "provider-down" StopsNotices "" 1;
-    /// Each of its notices comes `delay` later.
+    /// The payment provider delays each notification by `delay`.
     ProviderSlow "provider-slow" SlowsNotices "" 1;
 }
 
 impl FaultKind {
-    /// `None`: a kind of another version of this tool.
+    /// Returns `None` for a kind that only another version of this tool knows.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// Its processes end, and are healthy again from their first answer on.
+    /// Whether the target processes exit. They count as healthy again from their first response.
     #[must_use]
     pub const fn ends(self) -> bool {
         matches!(
@@ -178,13 +190,14 @@ impl FaultKind {
         )
     }
 
-    /// It ends processes by SIGTERM, which they must obey with exit code 0.
+    /// Whether the targets get SIGTERM, and must exit with 0.
     #[must_use]
     pub const fn is_orderly(self) -> bool {
         matches!(self, Self::StopLeader | Self::StopFollower)
     }
 
-    /// The nodes that it hits are not there for the others while it lasts. The rest leave some majority that hears each other.
+    /// Whether the targets are unavailable to the other nodes while the fault lasts. All other
+    /// kinds leave some connected majority.
     #[must_use]
     pub const fn takes_away(self) -> bool {
         let is_of_links =
@@ -202,20 +215,21 @@ impl FaultKind {
             )
     }
 
-    /// Whether the nodes that it does not take away have a majority that hears each other whoever else is gone.
+    /// Whether the remaining nodes stay fully connected, so that any majority of them works,
+    /// whichever other nodes fail.
     #[must_use]
     pub const fn leaves_majority_alone(self) -> bool {
         !matches!(self, Self::Bridge | Self::MajoritiesRing)
     }
 
-    /// Whether it can fire while the other lasts: what undoes one leaves the other on.
+    /// Whether the two kinds can overlap, that is, whether undoing one leaves the other in place.
     #[must_use]
     pub fn can_be_beside(self, other: Self) -> bool {
-        let are_apart = self.hurt().means() != other.hurt().means();
-        are_apart && self.leaves_majority_alone() && other.leaves_majority_alone()
+        let groups_differ = self.hurt().means() != other.hurt().means();
+        groups_differ && self.leaves_majority_alone() && other.leaves_majority_alone()
     }
 
-    /// How many of `nodes` it hits.
+    /// How many of `nodes` the fault targets.
     #[must_use]
     pub const fn nodes_hit(self, nodes: u16) -> u16 {
         let minority = (nodes - 1) / 2;
@@ -227,7 +241,7 @@ impl FaultKind {
         }
     }
 
-    /// How many of `nodes` are there for each other meanwhile.
+    /// How many of `nodes` remain available to each other during the fault.
     #[must_use]
     pub const fn nodes_left(self, nodes: u16) -> u16 {
         if self.takes_away() { nodes - self.nodes_hit(nodes) } else { nodes }

@@ -1,4 +1,4 @@
-//! How much of the machine a fault leaves to a node.
+//! Resource limits that a fault imposes on a node.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +8,11 @@ use super::{Hurt, Share, Size};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
-    /// Of one core, in each tenth of a second.
+    /// Share of one core, in each 100 ms.
     Cpu(Share),
-    /// In all, what the kernel keeps of its files included.
+    /// Total memory, including the page cache.
     Memory(Size),
-    /// Files and connections, beyond those that it has open.
+    /// File descriptors allowed in addition to those that are open.
     Descriptors(u32),
 }
 

@@ -1,8 +1,10 @@
-//! A scenario: what the cluster is, what its buyers do, what is broken when, and what must hold.
+//! Scenarios: the cluster, traffic, faults and bounds of a drill. `docs/drills/scenarios.md` lists
+//! the keys.
 //!
-//! One TOML file. Every value carries its unit ([`units`]), an unknown key is an error, and `check` says by the key's name
-//! which bound a value breaks. What is drawn at random comes from the run's seed: [`crate::faults::plan`] resolves the faults,
-//! [`crate::traffic::plan`] each buyer. The scenario itself decides nothing at run time.
+//! A scenario is one TOML file. Every value carries its unit ([`units`]), an unknown key is an
+//! error, and `check` names the key of any value that is out of range. All random choices come from
+//! the run's seed: [`crate::faults::plan`] plans the faults, and [`crate::traffic::plan`] each
+//! buyer. The scenario itself decides nothing at run time.
 
 pub mod arrivals;
 mod check;
@@ -44,7 +46,7 @@ pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 use crate::history::{Bounds, RequiredFault};
 use crate::limits;
 
-/// Scenarios that come with the tool: name and text.
+/// The name and text of each built-in scenario.
 pub const BUILT_IN: [(&str, &str); 37] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
@@ -92,15 +94,16 @@ pub struct Scenario {
     pub name: String,
     /// What the run is expected to show.
     pub hypothesis: String,
-    /// It needs the whole machine, and `suite` runs nothing beside it.
+    /// The scenario needs the whole machine, so `suite` runs nothing else concurrently.
     #[serde(default)]
     pub alone: bool,
-    /// Failures of 2024 that its faults bring about the chance of, beside those that its buyers do ([`Self::provoked`]).
+    /// Failures of 2024 whose situation the faults must bring about, in addition to those that the
+    /// traffic provokes ([`Self::provoked`]).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub provokes: BTreeSet<FailureOf2024>,
     pub cluster: Cluster,
     pub phases: Phases,
-    #[serde(deserialize_with = "traffic::whole")]
+    #[serde(deserialize_with = "traffic::with_preset")]
     pub traffic: Traffic,
     #[serde(default)]
     pub clients: Clients,
@@ -120,7 +123,7 @@ pub struct Scenario {
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
     pub nodes: u16,
-    /// Of one core: the most that each node may take at any time.
+    /// Share of one core that each node may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Share>,
     /// Merged over what the drill writes into each node's configuration file.
@@ -128,7 +131,7 @@ pub struct Cluster {
     pub config: toml::Table,
 }
 
-/// Traffic runs through all three.
+/// The phases of a run. Traffic runs through all three.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Phases {
@@ -139,7 +142,7 @@ pub struct Phases {
     pub settle: Span,
 }
 
-/// V12, V14, V15, V22 and V23.
+/// Bounds for V12, V14, V15, V22 and V23; see `docs/drills/invariants.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TimeBounds {
@@ -147,25 +150,26 @@ pub struct TimeBounds {
     pub first_success: Span,
     /// From a healthy majority until the 99th percentile is back at the baseline.
     pub p99_back: Span,
-    /// Back at the baseline: at most so many times the warm-up's...
+    /// A p99 up to this multiple of the warm-up's counts as back at the baseline.
     pub p99_factor: f64,
-    /// ... or below this.
+    /// A p99 up to this always counts as back at the baseline.
     pub p99_floor: Span,
-    /// From the heal until every unknown is known; of one that its sender gave up, from when the tool asks about it. And for each
-    /// node to take a fresh order then.
+    /// Time after the heal to resolve every unknown outcome, and for each node to accept a fresh
+    /// order. For a request whose sender gave up, it counts from the tool's look-up.
     pub known: Span,
-    /// After the last fault, until buyers are served as before the first.
+    /// Time after the last fault until buyers are served as before the first.
     pub whole_again: Span,
-    /// Of an overload: orders issued a second during it, at least so much of what the run showed at its best.
+    /// Minimum goodput during a surge, as a fraction of the run's peak.
     pub goodput_share: Option<f64>,
-    /// Of a soak: by how much memory, descriptors and disk may grow from the middle third of the faults to the last.
+    /// Maximum growth of memory, descriptors and disk use from the middle third of the fault phase
+    /// to the last.
     pub growth: Option<Share>,
-    /// The most that a node may have resident.
+    /// Maximum resident memory of a node.
     pub memory: Option<Size>,
 }
 
 impl TimeBounds {
-    /// What the nodes take of the machine must be watched.
+    /// Whether the nodes' resource use must be sampled.
     #[must_use]
     pub fn need_footprints(&self) -> bool {
         self.growth.is_some() || self.memory.is_some()
@@ -189,17 +193,18 @@ impl Default for TimeBounds {
 }
 
 impl Scenario {
-    /// A file, or the name of a scenario that comes with the tool; and its text.
+    /// Loads a file or a built-in scenario, and returns it with its text.
     ///
     /// # Errors
-    /// It cannot be read, has an unknown key or a value without its unit, or breaks a bound.
+    /// The file cannot be read, or has an unknown key, a value without its unit or a value out of
+    /// range.
     pub fn load(path_or_name: &str) -> anyhow::Result<(Self, String)> {
         let path = Path::new(path_or_name);
         let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
             _ if path.is_file() => std::fs::read_to_string(path).with_context(|| format!("reading {path_or_name}"))?,
             Some((_, text)) => (*text).to_owned(),
             None => bail!(
-                "{path_or_name} is no file, and no scenario of that name is built in: {}",
+                "{path_or_name} is neither a file nor a built-in scenario; the built-in scenarios are {}",
                 BUILT_IN.map(|(name, _)| name).join(", ")
             ),
         };
@@ -215,13 +220,13 @@ impl Scenario {
         Ok(scenario)
     }
 
-    /// The links between the nodes must be the tool's own.
+    /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn needs_network(&self) -> bool {
         self.faults.need_network() || self.network.back_end != BackEnd::default()
     }
 
-    /// Each node must be in a control group that the tool made.
+    /// Whether each node needs its own control group.
     #[must_use]
     pub fn needs_groups(&self) -> bool {
         self.cluster.cpu.is_some() || self.faults.need_groups()
@@ -233,7 +238,7 @@ impl Scenario {
         self.phases.warm_up.get() + self.phases.faults.get() + self.phases.settle.get()
     }
 
-    /// As it is where the cluster serves so many orders a second.
+    /// Scales the arrival rate to a measured capacity of `per_s` orders a second.
     #[must_use]
     pub fn where_served(&self, per_s: u32) -> Self {
         let mut paced = self.clone();
@@ -248,14 +253,15 @@ impl Scenario {
         paced
     }
 
-    /// Buyers in all.
+    /// The total number of buyers.
     #[must_use]
     pub fn buyers(&self) -> u32 {
         let buyers = self.traffic_length().as_millis() * u128::from(self.traffic.orders.per_second()) / 1_000;
         u32::try_from(buyers).expect("checked: rate and length are bounded")
     }
 
-    /// How long a buyer and the notices of their payments stay at most, waiting for answers left out.
+    /// The longest time that a buyer and its payment notifications take, not counting waits for
+    /// responses.
     #[must_use]
     pub fn stay_max(&self) -> Duration {
         let traffic = &self.traffic;
@@ -283,7 +289,7 @@ impl Scenario {
         }
     }
 
-    /// The failures of 2024 whose situation a run must have been in, or it says nothing of them.
+    /// The failures of 2024 whose situation the run must bring about to be conclusive about them.
     #[must_use]
     pub fn provoked(&self) -> BTreeSet<FailureOf2024> {
         let shares = &self.traffic.shares;
@@ -293,14 +299,14 @@ impl Scenario {
         if double_payments >= limits::DOUBLE_PAYMENTS_SURE {
             provoked.insert(FailureOf2024::PaidTwice);
         }
-        // The clerk asks what is owed back as long as the run lasts.
+        // The clerk lists the refunds due throughout the run.
         if shares.settle_refund > Share::default() {
             provoked.insert(FailureOf2024::Unknown);
         }
         provoked
     }
 
-    /// Those of a kind. What must have fired by a condition is known to the plan.
+    /// The required count of each fault kind. The plan adds the requirements of conditions.
     #[must_use]
     pub fn required_faults(&self) -> Vec<RequiredFault> {
         let required = |kind: &str, at_least, role: &str| RequiredFault {

@@ -1,4 +1,4 @@
-//! What carries between the nodes, and what a fault does to packets on their way.
+//! The network back end, and the packet impairments of a fault.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ pub struct Network {
     pub back_end: BackEnd,
 }
 
-/// As [`crate::host::network`] says.
+/// The back ends that [`crate::host::network`] describes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackEnd {
@@ -31,18 +31,18 @@ impl BackEnd {
     }
 }
 
-/// Of the packets between two nodes, in one direction.
+/// Impairments of the packets between two nodes, in one direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Packets {
-    /// Never arrive.
+    /// Share that is dropped.
     pub loss: Share,
-    /// Are overtaken by those behind them.
+    /// Share that is overtaken by later packets.
     pub reorder: Share,
-    /// Arrive twice.
+    /// Share that arrives twice.
     pub duplicate: Share,
-    /// Arrive with one byte changed.
+    /// Share that arrives with one byte changed.
     pub corrupt: Share,
-    /// No more than this a second, all together.
+    /// Bandwidth limit.
     pub bytes_per_s: Option<Size>,
 }

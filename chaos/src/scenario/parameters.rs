@@ -1,21 +1,22 @@
-//! What a kind of fault is told beside when it fires and how long it lasts.
+//! Kind-specific parameters of a fault.
 
 use serde::{Deserialize, Serialize};
 
 use super::{CrashPoint, Limit, Packets, Span};
 
-/// Each is of some kinds alone, and those need it.
+/// Each parameter applies only to some kinds, which then require it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Parameters {
-    /// Of links that are slowed: each way, and up to half of it more. Of disks and notices: so much.
+    /// For slow links: the delay in each direction, plus up to half as much jitter. For slow disks
+    /// and providers: the exact delay.
     pub delay: Option<Span>,
-    /// Of links that lose or change what they carry.
+    /// For lossy and corrupting links.
     pub packets: Option<Packets>,
-    /// Of clocks: by how much they are wrong.
+    /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// Of processes that end at a step of their work: which.
+    /// For crashes: the crash point.
     pub point: Option<CrashPoint>,
-    /// Of processes that get less of the machine: how much.
+    /// For resource limits: the limit.
     pub limit: Option<Limit>,
 }

@@ -1,4 +1,4 @@
-//! What a scenario may say, and what is refused.
+//! Tests of scenario parsing and validation.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn error_of(text: &str) -> String {
 }
 
 #[test]
-fn every_built_in_scenario_is_valid_and_named_as_its_file() {
+fn built_in_scenarios_are_valid_and_match_file_names() {
     for (name, text) in BUILT_IN {
         let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error:#}"));
         assert_eq!(scenario.name, name);
@@ -21,7 +21,7 @@ fn every_built_in_scenario_is_valid_and_named_as_its_file() {
 }
 
 #[test]
-fn the_soak_has_a_fault_every_thirty_seconds_and_leaves_one_process_alive_throughout() {
+fn soak_faults_every_thirty_seconds_and_spares_one_process() {
     let soak = Scenario::parse(include_str!("../../scenarios/soak.toml")).unwrap();
     let faults = crate::faults::plan::plan(&soak, 1).faults;
     assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
@@ -30,13 +30,13 @@ fn the_soak_has_a_fault_every_thirty_seconds_and_leaves_one_process_alive_throug
 }
 
 #[test]
-fn an_unknown_key_is_an_error_that_names_it() {
+fn unknown_key_is_named_in_error() {
     let error = error_of(&smoke_with("[phases]", "[phases]\ncool_down = \"3s\""));
     assert!(error.contains("cool_down"), "{error}");
 }
 
 #[test]
-fn traffic_like_another_gives_only_what_differs() {
+fn traffic_preset_fills_omitted_keys() {
     let (bridge, _) = Scenario::load("bridge").expect("built in");
     let (pause, _) = Scenario::load("pause-leader").expect("built in");
     assert_ne!(bridge.traffic.orders, pause.traffic.orders);
@@ -48,32 +48,32 @@ fn traffic_like_another_gives_only_what_differs() {
 }
 
 #[test]
-fn a_fault_of_links_has_its_delay_and_its_nodes() {
+fn fault_parameters_and_cluster_size_are_validated() {
     let with = |kind: &str, more: &str| {
         let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
     };
     assert!(with("slow-leader", "delay = \"5ms\"").is_ok_and(|scenario| scenario.faults.need_network()));
-    for (kind, more, told) in [
+    for (kind, more, expected) in [
         ("slow-leader", "", "needs a value for delay"),
         ("clock-ahead-leader", "", "needs a value for offset"),
         ("clock-ahead-leader", "offset = \"25h\"", "faults.at.offset must be"),
-        ("kill-leader", "offset = \"1h\"", "has no offset"),
+        ("kill-leader", "offset = \"1h\"", "does not take offset"),
         ("crash-leader", "", "needs a value for point"),
-        ("crash-leader", "point = \"log.append\"", "is no crash point"),
-        ("kill-leader", "point = \"log.append.before_done\"", "has no point"),
+        ("crash-leader", "point = \"log.append\"", "is not a crash point"),
+        ("kill-leader", "point = \"log.append.before_done\"", "does not take point"),
         ("slow-leader", "delay = \"5min\"", "faults.at.delay must be"),
-        ("mute-leader", "delay = \"5ms\"", "has no delay"),
-        ("majorities-ring", "", "needs a cluster of 5"),
-        ("kill-minority", "", "needs a cluster of 5"),
+        ("mute-leader", "delay = \"5ms\"", "does not take delay"),
+        ("majorities-ring", "", "needs a cluster of at least 5"),
+        ("kill-minority", "", "needs a cluster of at least 5"),
     ] {
         let error = with(kind, more).expect_err(kind);
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_disk_is_lost_where_nodes_call_each_other_directly() {
+fn lost_disk_cannot_be_combined_with_network_faults() {
     let with = |kind: &str, network: &str| {
         let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]");
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
@@ -82,14 +82,14 @@ fn a_disk_is_lost_where_nodes_call_each_other_directly() {
     let cut = "[[faults.at]]\nkind = \"isolate-leader\"\nat = \"9s\"\nlasts = \"1s\"\n";
     for network in [cut, "[network]\nback_end = \"switch\"\n"] {
         let error = with("lose-disk-follower", network).expect_err(network);
-        assert!(error.contains("faults.at: lose-disk-follower cannot be done where the network is the tool's own"), "{error}");
+        assert!(error.contains("faults.at: lose-disk-follower cannot be combined with network faults"), "{error}");
     }
     let error = with("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
-    assert!(error.contains("lose-disk-follower has no offset"), "{error}");
+    assert!(error.contains("lose-disk-follower does not take offset"), "{error}");
 }
 
 #[test]
-fn a_limit_is_of_what_its_fault_limits() {
+fn limit_must_match_fault_kind() {
     let with = |kind: &str, limit: &str| {
         let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]");
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
@@ -99,25 +99,25 @@ fn a_limit_is_of_what_its_fault_limits() {
     assert!(with("limit-cpu-leader", cpu).is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors()));
     assert!(with("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
     assert!(with("limit-descriptors-leader", descriptors).is_ok_and(|one| one.faults.need_descriptors()));
-    for (kind, limit, told) in [
+    for (kind, limit, expected) in [
         ("limit-cpu-leader", "", "limit-cpu-leader needs a value for limit"),
-        ("kill-leader", cpu, "kill-leader has no limit"),
-        ("limit-cpu-leader", memory, "limit-cpu-leader has no limit.memory"),
-        ("limit-memory-leader", descriptors, "limit-memory-leader has no limit.descriptors"),
-        ("limit-cpu-follower", "limit = { cpu = \"0.5%\" }", "faults.at.limit.cpu must be 1% to 100%, is 0.5%"),
+        ("kill-leader", cpu, "kill-leader does not take limit"),
+        ("limit-cpu-leader", memory, "limit-cpu-leader does not take limit.memory"),
+        ("limit-memory-leader", descriptors, "limit-memory-leader does not take limit.descriptors"),
+        ("limit-cpu-follower", "limit = { cpu = \"0.5%\" }", "faults.at.limit.cpu must be 1% to 100%, but is 0.5%"),
         ("limit-memory-leader", "limit = { memory = \"4KiB\" }", "faults.at.limit.memory (bytes) must be 1048576 to"),
         ("limit-descriptors-leader", "limit = { descriptors = 257 }", "faults.at.limit.descriptors must be 0 to 256"),
         ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown variant `disk`"),
     ] {
         let error = with(kind, limit).expect_err(kind);
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_surge_is_measured_by_what_the_cluster_serves_and_is_never_more_than_the_scenario_says() {
+fn surge_scales_with_capacity_up_to_scenario_limit() {
     let (scenario, _) = Scenario::load("overload-3x").expect("built in");
-    // The first rate is what is served, the highest three times that; 2.45 times in the mean.
+    // The base rate is the capacity and the peak three times that, so the mean is 2.45 times.
     assert_eq!(scenario.where_served(1_000).traffic.orders.per_second(), 2_450);
     assert_eq!(scenario.where_served(1_000_000).traffic.orders, scenario.traffic.orders);
     let error = error_of(&smoke_with("[traffic]", "[traffic]\ntimes_served = 3"));
@@ -134,7 +134,7 @@ fn capacity_share_scales_the_rate_up_to_the_scenarios_limit() {
 }
 
 #[test]
-fn capacity_share_is_refused_when_it_is_zero_above_all_or_ambiguous() {
+fn capacity_share_rejects_zero_excess_and_ambiguity() {
     let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"0%\""));
     assert!(error.contains("traffic.capacity_share must be above 0%"), "{error}");
     let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"101%\""));
@@ -145,15 +145,15 @@ fn capacity_share_is_refused_when_it_is_zero_above_all_or_ambiguous() {
 }
 
 #[test]
-fn nodes_may_have_less_than_a_core_each_from_the_start() {
+fn cluster_cpu_limit_is_validated() {
     let with = |cpu: &str| Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")));
     assert!(with("20%").expect("valid").needs_groups());
     let error = format!("{:#}", with("0.5%").expect_err("a hundredth at least"));
-    assert!(error.contains("cluster.cpu must be 1% to 100%, is 0.5%"), "{error}");
+    assert!(error.contains("cluster.cpu must be 1% to 100%, but is 0.5%"), "{error}");
 }
 
 #[test]
-fn what_buyers_do_provokes_failures_of_2024_and_a_scenario_names_what_its_faults_do() {
+fn provoked_failures_combine_traffic_and_declared_ones() {
     use FailureOf2024::{BurnedStamp, PaidButNoQuota, PaidTwice, Unknown};
     let provoked = |text: &str| Scenario::parse(text).unwrap().provoked().into_iter().collect::<Vec<_>>();
     let by_buyers = smoke_with("provokes = [\"unreachable\"]\n", "");
@@ -166,7 +166,7 @@ fn what_buyers_do_provokes_failures_of_2024_and_a_scenario_names_what_its_faults
 }
 
 #[test]
-fn a_condition_is_on_what_nodes_report_and_its_faults_can_overlap() {
+fn conditions_and_their_overlapping_faults_are_validated() {
     let with = |key: &str, value: &str| {
         let text = BUILT_IN.iter().find(|(name, _)| *name == "paid-and-paused").expect("built in").1;
         assert!(text.contains(key), "the scenario has no {key}");
@@ -178,28 +178,28 @@ fn a_condition_is_on_what_nodes_report_and_its_faults_can_overlap() {
         with(first, &format!("{first}kind = \"{kind}\"\nlasts = \"1s\"\n{more}\n{first}"))
     };
     assert!(with_fault("kill-follower", "").is_ok());
-    for (refused, told) in [
+    for (refused, expected) in [
         (with("orders_awaiting_payment", "orders_awaiting"), "orders_awaiting"),
-        (with("orders_awaiting_payment = { at_least = 50 }", ""), "it names no state"),
+        (with("orders_awaiting_payment = { at_least = 50 }", ""), "names no measure"),
         (with("at_least = 50", "at_least = 0"), "at_least must be 1 to"),
-        (with("at_least = 50", "at_least = 50, again_below = 51"), "again_below must be 1 to 50, is 51"),
+        (with("at_least = 50", "at_least = 50, again_below = 51"), "again_below must be 1 to 50, but is 51"),
         (with("at_least = 50", "at_least = 50, at_most = 90"), "at_most"),
         (with("times = 4", "times = 0"), "faults.when.times must be 1 to"),
-        (with("required = 2", "required = 5"), "faults.when.required must be 0 to 4, is 5"),
+        (with("required = 2", "required = 5"), "faults.when.required must be 0 to 4, but is 5"),
         (with("times = 4", "times = 4\nwithin = \"23s\""), "faults.when.within must be at most 15s 900ms"),
         (with("apart = \"3s\"", "apart = \"3s\"\npause = \"1s\""), "pause"),
         (with("lasts = \"2s\"", "lasts = \"9s\""), "faults.when.faults.lasts must be 0s to 8s"),
         (with_fault("pause-follower", ""), "pause-leader and pause-follower overlap"),
         (with_fault("slow-leader", "delay = \"5ms\""), "mute-leader-to-one and slow-leader overlap"),
-        (with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""), "bridge leaves a majority only while nothing else"),
+        (with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""), "bridge must be the only fault"),
     ] {
-        let error = refused.expect_err(told);
-        assert!(error.contains(told), "{error}");
+        let error = refused.expect_err(expected);
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn what_fires_beside_others_needs_some_by_other_means() {
+fn beside_faults_need_hosts_of_another_group() {
     let with = |kind: &str, lasts: &str| {
         let random =
             |kind: &str, more: &str| format!("[[faults.random]]\nkind = \"{kind}\"\ncount = 2\nlasts_min = \"1s\"\n{more}\n\n");
@@ -208,17 +208,17 @@ fn what_fires_beside_others_needs_some_by_other_means() {
         Scenario::parse(&smoke_with("[required]", &faults)).map_err(|error| format!("{error:#}"))
     };
     assert!(with("kill-follower", "2s").is_ok());
-    for (kind, lasts, told) in [
-        ("mute-leader", "2s", "of 2 that fire beside others each needs its own, and 0 suit mute-leader"),
-        ("kill-follower", "9s", "faults.random.lasts_max must be 1s to 8s, is 9s"),
+    for (kind, lasts, expected) in [
+        ("mute-leader", "2s", "each of 2 faults needs its own host, but only 0 can overlap with mute-leader"),
+        ("kill-follower", "9s", "faults.random.lasts_max must be 1s to 8s, but is 9s"),
     ] {
         let error = with(kind, lasts).expect_err(kind);
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_fault_of_packets_needs_the_switch_and_says_what_it_does_to_them() {
+fn packet_faults_need_switch_and_valid_parameters() {
     let with = |back_end: &str, kind: &str, more: &str| {
         let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
         let text = smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
@@ -228,40 +228,40 @@ fn a_fault_of_packets_needs_the_switch_and_says_what_it_does_to_them() {
     assert!(with("switch", "lossy-links", &format!("{lossy}\ndelay = \"5ms\"")).is_ok_and(|one| one.needs_network()));
     assert!(with("switch", "corrupt-links", corrupt).is_ok());
     assert!(with("nftables", "mute-leader", "").is_ok());
-    for (back_end, kind, more, told) in [
-        ("proxies", "lossy-links", lossy, "lossy-links cannot be done with network.back_end \"proxies\""),
-        ("nftables", "slow-leader", "delay = \"5ms\"", "slow-leader cannot be done"),
-        ("switch", "reset-leader", "", "reset-leader cannot be done with network.back_end \"switch\""),
+    for (back_end, kind, more, expected) in [
+        ("proxies", "lossy-links", lossy, "lossy-links is not supported by network.back_end \"proxies\""),
+        ("nftables", "slow-leader", "delay = \"5ms\"", "slow-leader is not supported"),
+        ("switch", "reset-leader", "", "reset-leader is not supported by network.back_end \"switch\""),
         ("switch", "lossy-links", "", "lossy-links needs a value for packets"),
         ("switch", "lossy-links", corrupt, "needs packets.loss above 0%"),
         ("switch", "corrupt-links", lossy, "needs packets.corrupt above 0%"),
-        ("switch", "slow-leader", &format!("delay = \"5ms\"\n{lossy}"), "slow-leader has no packets"),
-        ("switch", "lossy-links", "packets = { loss = \"51%\" }", "packets.loss must be 0% to 50%, is 51%"),
+        ("switch", "slow-leader", &format!("delay = \"5ms\"\n{lossy}"), "slow-leader does not take packets"),
+        ("switch", "lossy-links", "packets = { loss = \"51%\" }", "packets.loss must be 0% to 50%, but is 51%"),
         ("switch", "lossy-links", "packets = { loss = \"1%\", bytes_per_s = \"1KiB\" }", "bytes_per_s (bytes) must be 16384"),
         ("switch", "lossy-links", "packets = { los = \"1%\" }", "unknown field `los`"),
         ("hub", "mute-leader", "", "unknown variant `hub`"),
     ] {
         let error = with(back_end, kind, more).expect_err(kind);
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn a_value_without_its_unit_is_an_error() {
+fn value_without_unit_is_rejected() {
     let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = \"2\""));
-    assert!(error.contains("warm_up") && error.contains("no length of time"), "{error}");
+    assert!(error.contains("warm_up") && error.contains("not a duration"), "{error}");
     let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = 2"));
     assert!(error.contains("warm_up"), "{error}");
 }
 
 #[test]
-fn a_value_out_of_bounds_is_named_with_its_bounds() {
+fn out_of_range_error_names_key_and_range() {
     let error = error_of(&smoke_with("payment_window = \"4s\"", "payment_window = \"10ms\""));
     assert!(error.contains("traffic.payment_window must be 1s to"), "{error}");
 }
 
 #[test]
-fn an_unknown_requirement_is_an_error_that_names_it() {
+fn unknown_requirement_is_named_in_error() {
     let error = error_of(&smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_instals = 1\n"));
     assert!(error.contains("snapshot_instals"), "{error}");
     let text = smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_installs = 2\n");
@@ -269,7 +269,7 @@ fn an_unknown_requirement_is_an_error_that_names_it() {
 }
 
 #[test]
-fn a_series_code_that_the_protocol_does_not_know_is_refused() {
+fn invalid_series_code_is_rejected() {
     for code in ["ILO", "em1", "EM", "EMÉ"] {
         let error = error_of(&smoke_with("\"EM1\"", &format!("\"{code}\"")));
         assert!(error.contains("traffic.series: code"), "{error}");
@@ -277,30 +277,30 @@ fn a_series_code_that_the_protocol_does_not_know_is_refused() {
 }
 
 #[test]
-fn a_guard_has_its_bounds_and_no_key_that_is_unknown() {
+fn guards_are_validated() {
     let with = |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
     let money = |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
     let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money(""))).expect("valid").guards;
     assert_eq!((guards.nodes_left_min(3), Guards::default().nodes_left_min(3)), (Some(3), None));
-    for (guard, told) in [
-        ("quorum_margin = 2".to_owned(), "guards.quorum_margin must be 0 to 1, is 2"),
+    for (guard, expected) in [
+        ("quorum_margin = 2".to_owned(), "guards.quorum_margin must be 0 to 1, but is 2"),
         ("no_contact = \"10ms\"".to_owned(), "guards.no_contact must be 1s to"),
         (money(", after = \"1s\""), "after"),
         (money("").replace("5s", "5h"), "guards.money_at_risk.lasts must be 0s to 4h"),
     ] {
-        let error = format!("{:#}", with(&guard).expect_err(told));
-        assert!(error.contains(told), "{error}");
+        let error = format!("{:#}", with(&guard).expect_err(expected));
+        assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn delays_that_outlast_the_guard_are_refused() {
+fn delays_longer_than_wall_time_are_rejected() {
     let error = error_of(&smoke_with("repeat_delay_max = \"2s\"", "repeat_delay_max = \"10min\""));
     assert!(error.contains("guards.wall_time must be 10m"), "{error}");
 }
 
 #[test]
-fn buyers_stay_for_the_delays_that_can_be_drawn() {
+fn stay_max_covers_longest_delays() {
     let (mut smoke, _) = Scenario::load("smoke").expect("built in");
     // Thinks 100 ms, pays up to 1 s after a window of 4 s, is notified after 150 ms and again 2 s later.
     assert_eq!(smoke.stay_max(), Duration::from_millis(7_250));
@@ -309,7 +309,7 @@ fn buyers_stay_for_the_delays_that_can_be_drawn() {
 }
 
 #[test]
-fn more_required_faults_than_planned_are_refused() {
+fn more_required_faults_than_planned_are_rejected() {
     let error = error_of(&smoke_with("kill-leader = 1", "kill-leader = 100"));
     assert!(error.contains("required.kill-leader"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! Who comes to buy, how they behave, and how their calls are sent.
+//! The `[traffic]` and `[clients]` tables: arrival rate, buyer behaviour, deadlines and retries.
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -6,26 +6,26 @@ use toml::{Table, Value};
 
 use super::{Arrivals, Rate, Share, Span};
 
-/// What `like` may name.
+/// The presets that `like` can name.
 const KINDS: [(&str, &str); 1] = [("ordinary", include_str!("../../scenarios/traffic/ordinary.toml"))];
 
-/// As it is given; with `like`, what it leaves out is that kind's.
-pub(super) fn whole<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
+/// Deserialises `[traffic]`, taking omitted keys from the preset that `like` names.
+pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
     let mut given = Table::deserialize(deserializer)?;
     let mut whole = match given.remove("like") {
         None => Table::new(),
         Some(like) => {
             let kind = KINDS.iter().find(|(name, _)| like.as_str() == Some(name));
             let names = KINDS.map(|(name, _)| name).join(", ");
-            let (_, text) = kind.ok_or_else(|| D::Error::custom(format!("like must be one of {names}, is {like}")))?;
-            text.parse().expect("comes with the tool, and is tested")
+            let (_, text) = kind.ok_or_else(|| D::Error::custom(format!("like must be one of {names}, but is {like}")))?;
+            text.parse().expect("built-in presets are valid TOML")
         }
     };
     merge(&mut whole, &given);
     whole.try_into().map_err(D::Error::custom)
 }
 
-/// What `from` has wins key by key, in tables of tables too.
+/// Merges tables recursively. Values in `from` win.
 pub(crate) fn merge(into: &mut Table, from: &Table) {
     for (key, value) in from {
         match (into.get_mut(key), value) {
@@ -39,9 +39,10 @@ pub(crate) fn merge(into: &mut Table, from: &Table) {
 #[serde(deny_unknown_fields)]
 pub struct Traffic {
     pub arrivals: Arrivals,
-    /// Mean over the whole traffic.
+    /// Mean arrival rate.
     pub orders: Rate,
-    /// Of a surge: at its highest it is so many times what the cluster served just before it. `orders` is then the most.
+    /// Sets a surge's peak rate to this multiple of the capacity that is measured before it.
+    /// `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times_served: Option<u32>,
     /// Scales the load to the machine: the mean rate is this share of the capacity that is measured before the warm-up.
@@ -54,16 +55,16 @@ pub struct Traffic {
     pub accounts: u32,
     /// How long an order waits for its payment.
     pub payment_window: Span,
-    /// A buyer pays after up to this.
+    /// Longest time before a buyer pays.
     pub think_time_max: Span,
-    /// The provider's notice comes after up to this.
+    /// Longest time from a payment to its notification.
     pub notice_delay_max: Span,
-    /// A repeated notice comes up to so much after the first.
+    /// Longest time from a notification to its repeat.
     pub repeat_delay_max: Span,
-    /// Who voids does so up to this after the payment was answered.
+    /// Longest time from a payment's response to a void.
     #[serde(default)]
     pub void_delay_max: Span,
-    /// An auditor begins a list so often; without it there is none.
+    /// How often the auditor starts a list. Without it there is no auditor.
     pub audit_interval: Option<Span>,
     pub policy: Option<Policy>,
     #[serde(default)]
@@ -71,19 +72,20 @@ pub struct Traffic {
     pub series: Vec<Series>,
 }
 
-/// What part of the buyers, or of the payments, behaves so.
+/// The share of buyers or payments with each behaviour.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Shares {
-    /// Buyers who come through a portal that submits in batches over a stream; the rest call one by one.
+    /// Buyers whose portal sends batches over a stream. The rest make unary calls.
     pub through_stream: Share,
-    /// Charges whose gateway, Midtrans or Xendit, posts its notices itself; of the rest the portal tells.
+    /// Charges that the gateway, Midtrans or Xendit, reports by webhook. The portal reports the
+    /// rest.
     pub through_webhook: Share,
-    /// ... of those, beside which somebody posts a notice that the gateway did not sign.
+    /// Webhook charges that also get a forged notification.
     pub forged_notice: Share,
     /// Buyers who cancel instead of paying.
     pub cancel: Share,
-    /// ... of those, who pay all the same.
+    /// Cancelling buyers who pay anyway.
     pub pay_after_cancel: Share,
     /// Buyers who let the order expire.
     pub never_pay: Share,
@@ -94,41 +96,42 @@ pub struct Shares {
     pub double_payment: Share,
     /// Payments without any order.
     pub stray_payment: Share,
-    /// Notices that the provider sends again although the first was answered.
+    /// Notifications that the provider repeats after they were acknowledged.
     pub repeated_notice: Share,
-    /// Notices that are sent twice at once, to two nodes.
+    /// Notifications that are sent to two nodes at once.
     pub concurrent_notice: Share,
-    /// Orders that are placed again with the same body after they were answered.
+    /// Orders that are placed again with the same body after the response.
     pub repeated_order: Share,
     /// Orders and payments that are sent again with the same id and another body.
     pub same_id_other_body: Share,
-    /// Buyers who ask for their order after each step.
+    /// Buyers who read their order after each step.
     pub ask_order: Share,
-    /// ... who ask any node for whatever it has applied.
+    /// Reading buyers who accept a stale read from any node.
     pub ask_stale: Share,
     pub ask_payment: Share,
     pub verify_serial: Share,
     /// Buyers who void their order once it is issued, or try to although it never was.
     pub void: Share,
-    /// ... of those, who stamp a document at the same moment: one of the two is refused.
+    /// Voiding buyers who stamp a document concurrently. One of the two must be rejected.
     pub void_beside_stamp: Share,
     /// Buyers who stamp documents of their issued order.
     pub stamp: Share,
-    /// ... of those, who stamp a document again on purpose.
+    /// Stamping buyers who stamp the same document again.
     pub stamp_again: Share,
-    /// ... of those who stamp, who try to void afterwards, which must be refused.
+    /// Stamping buyers who then try to void, which must be rejected.
     pub void_after_stamp: Share,
-    /// Buyers who are told that nothing was done and leave for good: if it was done all the same, no second try hides it.
+    /// Buyers who leave without a retry when a call ends *not done*. If the call did have an
+    /// effect, no retry hides it.
     pub believe_not_done: Share,
     /// Refunds due that the provider's clerk pays out and settles.
     pub settle_refund: Share,
 }
 
-/// Set in the middle of the run.
+/// The void policy, which is set in the middle of the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Policy {
-    /// Of what was paid.
+    /// Percentage of the payment that a void refunds.
     pub void_refund_percent: u32,
     /// How long after its issue an order may be voided.
     pub void_window: Span,
@@ -139,28 +142,30 @@ pub struct Policy {
 pub struct Series {
     pub code: String,
     pub first_number: u64,
-    /// Stamps.
+    /// Number of stamps.
     pub capacity: u64,
     pub face_value_idr: u32,
-    /// Of all orders.
+    /// Share of all orders.
     pub share: Share,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Clients {
-    /// A call that is not answered so long after it left is given up as unknown.
+    /// A call without a response this long after it was sent counts as unknown.
     pub attempt_deadline: Span,
-    /// Unary calls that tell the server their deadline. The others leave it open, so that late answers are seen too.
+    /// Share of unary calls that send their deadline to the server. The others also reveal late
+    /// responses.
     pub deadline_on_wire: Share,
-    /// Before the same request is sent again; doubles up to the maximum.
+    /// First backoff before a retry. It doubles up to the maximum.
     pub retry_pause: Span,
     pub retry_pause_max: Span,
-    /// A buyer gives up after so many sends; what became of the request is asked after the heal.
+    /// Attempts before a buyer gives up. The outcome is looked up after the heal.
     pub attempts_max: u32,
-    /// Buyers at once; arrivals beyond are counted as shed by the tool.
+    /// Concurrent buyers. The tool sheds and counts further arrivals.
     pub buyers_in_flight_max: u32,
-    /// Single calls on one connection at once: no more than are answered within a deadline. Others wait as long for a place.
+    /// Concurrent unary calls on a connection; no more than the node can serve within a deadline.
+    /// Further calls wait up to one deadline for a slot.
     pub connection_calls_max: u32,
 }
 

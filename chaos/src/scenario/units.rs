@@ -1,13 +1,13 @@
 //! Values with units, as scenario files write them: `"400ms"`, `"2400/s"`, `"2.5%"`, `"4GiB"`.
 //!
-//! A bare number is an error, so that nobody has to guess whether 5 means seconds or milliseconds.
+//! A bare number is an error, because 5 could mean seconds or milliseconds.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A length of time: `"400ms"`, `"5s"`, `"2min"`.
+/// A duration: `"400ms"`, `"5s"`, `"2min"`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Span(Duration);
@@ -42,7 +42,7 @@ impl TryFrom<String> for Span {
     fn try_from(text: String) -> Result<Self, String> {
         humantime::parse_duration(&text)
             .map(Self)
-            .map_err(|cause| format!("\"{text}\" is no length of time like \"400ms\" or \"5s\": {cause}"))
+            .map_err(|cause| format!("\"{text}\" is not a duration such as \"400ms\" or \"5s\": {cause}"))
     }
 }
 
@@ -80,7 +80,7 @@ impl TryFrom<String> for Rate {
 
     fn try_from(text: String) -> Result<Self, String> {
         let number = text.strip_suffix("/s").map(str::trim).and_then(|number| number.parse().ok());
-        number.map(Self).ok_or_else(|| format!("\"{text}\" is no rate like \"2400/s\""))
+        number.map(Self).ok_or_else(|| format!("\"{text}\" is not a rate such as \"2400/s\""))
     }
 }
 
@@ -132,7 +132,7 @@ impl TryFrom<String> for Share {
         parse()
             .filter(|ppm| *ppm <= Self::WHOLE)
             .map(Self)
-            .ok_or_else(|| format!("\"{text}\" is no share like \"2.5%\", 0% to 100%"))
+            .ok_or_else(|| format!("\"{text}\" is not a share from 0% to 100%, such as \"2.5%\""))
     }
 }
 
@@ -173,7 +173,7 @@ impl TryFrom<String> for Size {
             let (number, unit) = UNITS.iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
             number.trim().parse::<u64>().ok()?.checked_mul(*unit)
         };
-        parse().map(Self).ok_or_else(|| format!("\"{text}\" is no size like \"512MiB\" or \"4GiB\""))
+        parse().map(Self).ok_or_else(|| format!("\"{text}\" is not a size such as \"512MiB\" or \"4GiB\""))
     }
 }
 
@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_unit_reads_back_what_it_writes() {
+    fn units_round_trip() {
         for text in ["400ms", "5s", "1m 30s"] {
             assert_eq!(Span::try_from(text.to_owned()).expect("a span").to_string(), text);
         }
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_without_its_unit_is_an_error() {
+    fn number_without_unit_is_rejected() {
         assert!(Span::try_from("5".to_owned()).is_err());
         assert!(Rate::try_from("2400".to_owned()).is_err());
         assert!(Share::try_from("2.5".to_owned()).is_err());

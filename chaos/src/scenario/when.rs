@@ -1,7 +1,7 @@
-//! Faults that fire when the product is in a state, not at a moment: `[[faults.when]]`.
+//! Conditional faults, `[[faults.when]]`, which fire on a cluster state instead of at a time.
 //!
-//! A state is what the leader says of itself (`GetStatus`), so that a fault can find the moment that is worst: while orders wait for
-//! their payment, while a replica lacks what only a snapshot can give it.
+//! The state comes from the leader's `GetStatus`, so a fault can aim for the worst moment: while
+//! orders await payment, or while a replica needs a snapshot.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,18 +11,20 @@ use serde::{Deserialize, Serialize};
 use super::{CrashPoint, FaultKind, Limit, Packets, Parameters, Span};
 use crate::proto::admin::{GetStatusResponse, Member};
 
-/// A condition, and the faults that fire when it is true. These may overlap; those of two conditions never do.
+/// A condition, and the faults that fire when it is true. They may overlap with each other, but
+/// never with those of another condition.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultsWhen {
-    /// So often at most.
+    /// Most times that the condition fires.
     pub times: u32,
-    /// So often all of its faults must have landed, or the run is inconclusive.
+    /// Times that all its faults must take effect, or the run is inconclusive.
     #[serde(default = "once")]
     pub required: u32,
-    /// It fires within this from the beginning of the phase. Without it: as long as there is time to undo its faults.
+    /// Latest firing, from the start of the phase. By default it fires as long as there is time to
+    /// undo its faults.
     pub within: Option<Span>,
-    /// It fires so long after any other fault was undone, at the earliest.
+    /// Shortest time since the last fault was undone.
     #[serde(default)]
     pub apart: Span,
     pub state: State,
@@ -35,7 +37,7 @@ const fn once() -> u32 {
 }
 
 impl FaultsWhen {
-    /// From its firing until the last of its faults is undone, as planned.
+    /// Planned time from the firing until the last fault is undone.
     #[must_use]
     pub fn length(&self) -> Span {
         let ends = self.fire_after().zip(&self.faults).map(|(at, fault)| at.get() + fault.lasts.get());
@@ -61,7 +63,7 @@ impl FaultsWhen {
 #[serde(deny_unknown_fields)]
 pub struct FaultWhen {
     pub kind: FaultKind,
-    /// Behind the firing of the one before it.
+    /// Time since the previous fault in the list fired.
     #[serde(default)]
     pub after: Span,
     pub lasts: Span,
@@ -80,7 +82,7 @@ impl FaultWhen {
     }
 }
 
-/// All of these at once.
+/// Thresholds that must all be reached at once.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(transparent)]
 pub struct State(pub BTreeMap<Measure, Threshold>);
@@ -89,25 +91,26 @@ pub struct State(pub BTreeMap<Measure, Threshold>);
 #[serde(deny_unknown_fields)]
 pub struct Threshold {
     pub at_least: u64,
-    /// Once it has fired, it fires again only after the measure was below this; without it, also if it just stays.
+    /// The condition fires again only after the measure has been below this. Without it, the
+    /// condition also fires again if the measure stays high.
     pub again_below: Option<u64>,
 }
 
-/// What a leader says of itself.
+/// A value from the leader's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Measure {
     OrdersAwaitingPayment,
     OrdersIssued,
-    /// Payments that are owed back and not settled.
+    /// Refunds that are due and not settled.
     RefundsDue,
-    /// Committed, and not applied.
+    /// Entries that are committed but not applied.
     EntriesToApply,
-    /// Applied since its last snapshot.
+    /// Entries applied since the last snapshot.
     EntriesSinceSnapshot,
-    /// Of its log, what the voter lacks that is furthest behind.
+    /// Entries that the slowest voter lacks.
     EntriesBehind,
-    /// Members that lack what the leader has purged: only a snapshot can bring them up.
+    /// Members that lack entries which the leader has purged, and so need a snapshot.
     MembersNeedSnapshot,
     Term,
 }
@@ -116,7 +119,7 @@ impl Measure {
     #[must_use]
     pub fn of(self, leader: &GetStatusResponse) -> u64 {
         let totals = leader.totals.unwrap_or_default();
-        // (Of whom a new leader has not heard yet, nothing is known.)
+        // A new leader knows nothing about a member that has not responded yet.
         let others = || leader.members.iter().filter(|member| member.node_id != leader.node_id && member.matched_index > 0);
         match self {
             Self::OrdersAwaitingPayment => totals.orders_awaiting_payment,
@@ -163,7 +166,7 @@ mod tests {
     use crate::proto::admin::Totals;
 
     #[test]
-    fn each_measure_is_what_the_leader_says_of_itself() {
+    fn measures_come_from_leader_status() {
         let member = |node_id, matched_index, voter| Member { node_id, matched_index, voter, ..Member::default() };
         let leader = GetStatusResponse {
             node_id: 1,
@@ -173,7 +176,7 @@ mod tests {
             applied_index: 970,
             snapshot_index: 900,
             purged_index: 850,
-            // Two is behind the log, four is a learner, and of five nothing is known.
+            // Node 2 lacks purged entries, node 4 is a learner, and node 5 has not responded yet.
             members: vec![
                 member(1, 1_000, true),
                 member(2, 840, true),
@@ -200,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_fire_one_behind_the_other_and_are_undone_with_the_last() {
+    fn faults_fire_in_sequence_and_last_until_all_are_undone() {
         let fault = |after, lasts| FaultWhen {
             kind: FaultKind::PauseLeader,
             after: Span::from_millis(after),

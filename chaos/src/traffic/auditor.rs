@@ -1,7 +1,7 @@
-//! The auditor: reads lists of orders and payments all through the run, a few pages of each.
+//! The auditor, which reads a few pages of order and payment lists throughout the run.
 //!
-//! What is listed is drawn from the seed. A page that gets no answer ends its list: nobody asks for the same page again, because the
-//! state that the pages are of may have gone with its node.
+//! The seed chooses the lists. A page without a response ends its list and is not retried, because
+//! the state behind the pages may have been lost with its node.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub struct Auditor {
 }
 
 impl Auditor {
-    /// `None` if the scenario has none.
+    /// Returns `None` if the scenario has no auditor.
     #[must_use]
     pub fn new(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
         let interval = scenario.traffic.audit_interval?;
@@ -35,7 +35,7 @@ impl Auditor {
         Some(Self { market: Arc::clone(market), random, interval, accounts: scenario.traffic.accounts, epoch_ms })
     }
 
-    /// Works until `stop`, and ends between two pages.
+    /// Runs until `stop`, and returns between two pages.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -88,7 +88,7 @@ impl Auditor {
         Period { from_ms: signed(from_ms), until_ms: signed(until_ms) }
     }
 
-    /// Pages of one list, all at the node that answered the first.
+    /// Reads the pages of one list, all from the same node.
     async fn look_through(&self, mut list: Request, node: u16, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         for _ in 0..limits::AUDIT_PAGES_MAX {
             if *stop.borrow() {
@@ -111,7 +111,8 @@ impl Auditor {
     }
 }
 
-/// All, those that wait, those that ever had serials, those that never had.
+/// State filters: all orders, those awaiting payment, those that ever had serials, and those that
+/// never had.
 const STATES_OF_ORDERS: [&[OrderState]; 4] = [
     &[],
     &[OrderState::AwaitingPayment],
@@ -119,7 +120,7 @@ const STATES_OF_ORDERS: [&[OrderState]; 4] = [
     &[OrderState::Cancelled, OrderState::Expired],
 ];
 
-/// Makes the next page's request of the last one's; false if there is none.
+/// Turns the request into that for the next page. Returns false after the last page.
 fn go_on(list: &mut Request, page: Read) -> bool {
     match (list, page.answer) {
         (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => {

@@ -1,4 +1,4 @@
-//! One buyer, from placing the order to leaving: a session of calls, one after the other.
+//! A buyer's session: a sequence of calls, from placing the order to leaving.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,7 +20,8 @@ pub(super) async fn buy(market: &Arc<Market>, plan: Buyer, intended_ns: u64) -> 
     let mut visit = Visit { market, calls: 0, plan: &plan, has_left: false };
     let placed = visit.write(Purpose::Traffic, plan.place(), Some(intended_ns)).await?;
     let Some(Outcome::Written(_)) = placed else {
-        // Refused for want of stock, or given up: nothing to pay. (A stray payment may follow: that is the next buyer's.)
+        // The order was refused for lack of stock, or the buyer gave up, so there is nothing to
+        // pay. Stray payments come only from other buyers.
         return Ok(());
     };
     market.gauges.order_placed(market.client.recorder().now_ns().saturating_sub(intended_ns));
@@ -55,15 +56,14 @@ async fn sleep_ms(ms: u64) {
 struct Visit<'a> {
     market: &'a Arc<Market>,
     plan: &'a Buyer,
-    /// Sent so far; each goes to the next node.
+    /// Calls sent so far. Each goes to the next node.
     calls: usize,
-    /// For good: asks for nothing any more.
+    /// The buyer has left, and sends nothing more.
     has_left: bool,
 }
 
 impl Visit<'_> {
-    /// All charges at once; then what the buyer looks at.
-    /// Returns the serials if any charge was answered as applied.
+    /// Makes all charges at once, then follows up on each. Returns the serials if one was applied.
     async fn pay(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
         if self.has_left {
             return Ok(None);
@@ -76,7 +76,7 @@ impl Visit<'_> {
             .collect();
         let mut issued = None;
         for (charge, answered) in charges {
-            // A provider that ends without an answer has met a closed history.
+            // The provider drops the sender only if the history is closed.
             let outcome = answered.await.map_err(|_| HistoryClosed)?;
             if charge.order == self.plan.order {
                 issued = self.look_at(charge, &outcome).await?.or(issued);
@@ -85,7 +85,7 @@ impl Visit<'_> {
         Ok(issued)
     }
 
-    /// What the buyer does with stamps, or tries to do without them.
+    /// Uses the issued stamps, or tries to without any.
     async fn after_issue(&mut self, issued: Option<SerialsSeen>) -> Result<(), HistoryClosed> {
         let plan = self.plan;
         let order = plan.order;
@@ -99,7 +99,7 @@ impl Visit<'_> {
                     self.verify(serials, None).await?;
                 }
                 if let Some(charge) = &plan.pays_after_void {
-                    // The money is owed back: nobody waits for the answer.
+                    // This payment becomes a refund due, and the buyer does not wait for it.
                     drop(self.market.provider.charge(self.market, charge.clone()));
                 }
                 Ok(())
@@ -124,8 +124,8 @@ impl Visit<'_> {
         }
     }
 
-    /// Voids the order, at the same moment as a stamp goes on a document `beside`. Who repeats the order repeats the void, and
-    /// tries to cancel what is void.
+    /// Voids the order, and concurrently stamps the document `beside`, if any. A buyer that repeats
+    /// its order also repeats the void, and tries to cancel the voided order.
     async fn void(&mut self, beside: Option<Digest>) -> Result<(), HistoryClosed> {
         let order = self.plan.order;
         let void = Request::VoidOrder { order };
@@ -146,7 +146,7 @@ impl Visit<'_> {
         Ok(())
     }
 
-    /// Returns the serials if it was applied.
+    /// Follows up on a payment. Returns the serials if it was applied.
     async fn look_at(&mut self, charge: &Charge, answer: &Outcome) -> Result<Option<SerialsSeen>, HistoryClosed> {
         let Outcome::Written(Written { answer, .. }) = answer else { return Ok(None) };
         let is_applied = answer.payment_outcome() == Some(PaymentOutcome::Applied);
@@ -173,7 +173,7 @@ impl Visit<'_> {
         Ok(serials)
     }
 
-    /// Whose gateway was answered instead looks at the order.
+    /// Reads the serials from the order, because the response to a webhook goes to the gateway.
     async fn ask_serials(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
         let order = Request::GetOrder { order: self.plan.order, consistency: Consistency::Linearizable };
         match self.read(order).await? {
@@ -182,7 +182,7 @@ impl Visit<'_> {
         }
     }
 
-    /// The first stamp's code, asked about with a document, and a forgery of it.
+    /// Verifies the first stamp's code, with `document` if given, and a forgery of that code.
     async fn verify(&mut self, serials: &SerialsSeen, document: Option<Digest>) -> Result<(), HistoryClosed> {
         let consistency = consistency(self.plan.asks_stale);
         let codes = &self.market.codes;
@@ -251,9 +251,10 @@ mod tests {
     use super::*;
     use crate::scenario::Scenario;
 
-    /// Thousands are made and copied each second, on the cores of the nodes.
+    /// Thousands of these futures are created and copied each second, on the cores that the nodes
+    /// use.
     #[tokio::test]
-    async fn a_buyer_takes_a_few_kilobytes() {
+    async fn buyer_future_is_a_few_kilobytes() {
         let (market, _) = a_market(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let bytes = size_of_val(&buy(&market, plan::buyer(&scenario, 1, 1, 0), 0));
@@ -261,7 +262,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_believes_that_nothing_was_done_leaves_for_good() {
+    async fn buyer_that_believes_not_done_sends_nothing_more() {
         let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = Buyer { believes_not_done: true, through_stream: false, ..plan::buyer(&scenario, 1, 1, 0) };

@@ -1,8 +1,8 @@
-//! How many orders a second the cluster serves on the machine at hand, so that a rush fits it and an overload is one on
-//! every machine.
+//! The capacity probe, which measures how many orders a second the cluster serves on this machine.
+//! A rush then fits any machine, and a surge overloads any machine.
 //!
-//! Asked before the arrivals, by buyers of whom each comes as soon as another has left, so many at once that the cluster waits for none
-//! of them. They are as all others are, and judged as all others.
+//! The probe runs before the arrivals, as a closed loop with enough concurrent buyers to keep the
+//! cluster busy. Its buyers are recorded and checked like all others.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -16,10 +16,10 @@ use crate::history::HistoryClosed;
 use crate::limits;
 use crate::scenario::{Scenario, Share, Span};
 
-/// Apart from the numbers of those who arrive.
+/// Keeps the probe's buyer numbers apart from those of the arrivals.
 const FIRST_BUYER: u32 = 1 << 29;
 
-/// Orders issued a second. All buyers have left when it returns.
+/// Returns the orders issued a second. All buyers have left when it returns.
 ///
 /// # Errors
 /// None was issued, or the history can no longer be written.
@@ -45,12 +45,12 @@ pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
     let (from, before) = (Instant::now(), market.gauges.issued.load(Ordering::Relaxed));
     sleep_until(end).await;
     let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
-    let took_ms = u64::try_from(from.elapsed().as_millis()).context("seconds")?;
+    let took_ms = u64::try_from(from.elapsed().as_millis()).context("the probe's duration is out of range")?;
     while let Some(left) = buyers.join_next().await {
         left.context("a buyer panicked")??;
     }
-    ensure!(issued > 0, "the cluster issued nothing in {took_ms} ms, before anything was broken");
-    u32::try_from(issued * 1_000 / took_ms.max(1)).context("more than a tool can offer")
+    ensure!(issued > 0, "the cluster issued nothing in {took_ms} ms, before any fault was injected");
+    u32::try_from(issued * 1_000 / took_ms.max(1)).context("the measured capacity is out of range")
 }
 
 /// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers, because

@@ -1,4 +1,4 @@
-//! One charge at the provider, what its notices say, and how they will come.
+//! A charge at the payment provider, and the plan for delivering its notifications.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -9,11 +9,11 @@ use crate::model::order_text;
 use crate::scenario::Scenario;
 use crate::scenario::arrivals::draw;
 
-/// What a wrong payment is off by.
+/// The error in a payment with the wrong amount.
 pub(super) const WRONG_BY_IDR: i64 = 500;
 /// Gateways that charges go through.
 pub(super) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
-/// Numbers of forged charges, which are two digits at most.
+/// Added to the number of a forged charge. Charge numbers have at most two digits.
 const FORGED_FROM: u32 = 90;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,15 +24,15 @@ pub struct Charge {
     pub notice_delay_ms: u64,
     /// Sent twice at once, to two nodes.
     pub concurrent: bool,
-    /// Sent again so long after it was answered.
+    /// Sent again this long after it was acknowledged.
     pub repeat_after_ms: Option<u64>,
     pub first_node: usize,
     pub way: Way,
-    /// Somebody posts a notice of this payment, which nobody made and no gateway signed.
+    /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
 }
 
-/// Whose charge it is, and for what.
+/// The buyer, order and amount of a charge.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ChargeOf {
     pub(super) buyer: u32,
@@ -64,7 +64,7 @@ impl Charge {
         Self { payment, order, amount_idr, notice_delay_ms, concurrent, repeat_after_ms, first_node, way, forgery }
     }
 
-    /// The same as another charge.
+    /// A second charge with the same details.
     pub(super) fn again(&self, buyer: u32, nth: u32) -> Self {
         let gateway = if let Way::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
         Self { payment: payment_name(gateway, buyer, nth, self.order), forgery: None, ..self.clone() }
@@ -75,7 +75,7 @@ impl Charge {
         Request::RecordPayment { payment: self.payment.clone(), order: self.order, amount_idr: self.amount_idr }
     }
 
-    /// What somebody posts who would like this order's stamps.
+    /// The forged notification that tries to obtain this order's stamps.
     #[must_use]
     pub fn forged_notice(&self) -> Option<Request> {
         let payment = self.forgery.clone()?;
@@ -89,7 +89,8 @@ impl Charge {
     }
 }
 
-/// As its gateway calls it: Midtrans by the merchant's id of the charge, which here is the order's with the number of the charge.
+/// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order
+/// id plus the charge number.
 fn payment_name(gateway: Gateway, buyer: u32, nth: u32, order: OrderId) -> PaymentName {
     let payment_id = match gateway {
         Gateway::Midtrans => format!("{}-{nth}", order_text(order)),

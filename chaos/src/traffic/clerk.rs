@@ -1,8 +1,9 @@
-//! The provider's refund clerk: reads what is owed back, pays it out, and tells the ledger.
+//! The provider's refund clerk, which lists the refunds due, pays them out, and settles them.
 //!
-//! A pay-out is in the provider's own books, with a name of its own, before the ledger hears of it, and a payment that is in the
-//! books is never paid out again: what the ledger still shows as due is told once more, under the same name. Which refunds the
-//! clerk takes on is drawn from the seed and the payment's id, so that some stay due.
+//! A payout enters the provider's books, with its own reference, before the ledger learns of it. A
+//! payment in the books is never paid out again: if the ledger still shows it as due, the
+//! settlement is repeated with the same reference. The seed and the payment id decide which refunds
+//! the clerk handles, so that some stay due.
 
 use std::sync::Arc;
 
@@ -21,14 +22,15 @@ use crate::traffic::Market;
 use crate::traffic::retry::Wish;
 use crate::util::hash::Set;
 
-/// One refund in so many is first told with a wrong amount, and one told again, and otherwise, after it was settled.
+/// One refund in this many is first settled with a wrong amount. After the correct settlement it is
+/// repeated, once identically and once with another reference.
 const ON_PURPOSE_ONE_IN: u32 = 50;
 
 pub struct Clerk {
     market: Arc<Market>,
     seed: u64,
     share: Share,
-    /// Payments that were paid back.
+    /// Payments that were refunded.
     books: Mutex<Set<PaymentName>>,
 }
 
@@ -38,7 +40,7 @@ impl Clerk {
         Self { market: Arc::clone(market), seed, share, books: Mutex::default() }
     }
 
-    /// Works until `stop`, and ends between two refunds.
+    /// Runs until `stop`, and returns between two refunds.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -52,7 +54,7 @@ impl Clerk {
         Ok(())
     }
 
-    /// All pages, once.
+    /// Handles every page of refunds due once.
     async fn look_through(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let (mut page_token, mut after): (Text, Option<Place>) = ("".into(), None);
         while !*stop.borrow() {

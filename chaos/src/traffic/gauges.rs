@@ -1,16 +1,16 @@
-//! Counts for the progress line. The verdict does not rest on them: it comes from the history.
+//! Counters for the progress line. The verdict comes from the history, not from these.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use hdrhistogram::Histogram;
 use parking_lot::Mutex;
 
-/// Highest latency that is told apart, microseconds.
+/// The histogram's upper bound, in microseconds.
 const LATENCY_US_MAX: u64 = 120_000_000;
 
 pub struct Gauges {
     pub placed: AtomicU64,
-    /// Orders whose payment was answered as applied.
+    /// Orders whose payment was acknowledged as applied.
     pub issued: AtomicU64,
     /// Calls that ended unknown.
     pub unknown: AtomicU64,
@@ -18,7 +18,7 @@ pub struct Gauges {
     pub unknown_now: AtomicU64,
     /// Arrivals that the tool could not start.
     pub shed: AtomicU64,
-    /// From the intended time of an order to its answer, since the last look.
+    /// Time from an order's intended start to its response, since the last reading.
     latency_us: Mutex<Histogram<u64>>,
 }
 
@@ -30,7 +30,7 @@ impl Default for Gauges {
             unknown: AtomicU64::default(),
             unknown_now: AtomicU64::default(),
             shed: AtomicU64::default(),
-            latency_us: Mutex::new(Histogram::new_with_max(LATENCY_US_MAX, 2).expect("two digits up to a fixed maximum")),
+            latency_us: Mutex::new(Histogram::new_with_max(LATENCY_US_MAX, 2).expect("the histogram's bounds are valid")),
         }
     }
 }
@@ -41,7 +41,7 @@ impl Gauges {
         self.latency_us.lock().saturating_record(latency_ns / 1_000);
     }
 
-    /// 99th percentile in milliseconds since the last call; `None` if nothing was answered.
+    /// The 99th percentile in milliseconds since the last call, or `None` without any response.
     pub fn take_p99_ms(&self) -> Option<u64> {
         let mut latency = self.latency_us.lock();
         let p99 = (!latency.is_empty()).then(|| latency.value_at_quantile(0.99) / 1_000);

@@ -1,7 +1,9 @@
-//! The rush: buyers who arrive when the schedule says, whatever the cluster does.
+//! The load generator: buyers, the payment provider, the refund clerk, the auditor and the
+//! operator.
 //!
-//! Open loop: an arrival waits for nobody, and latency counts from the intended time. The one bound is on buyers at once
-//! (`clients.buyers_in_flight_max`); who arrives beyond it is shed by the tool and counted, never dropped in silence.
+//! The load is open-loop: buyers arrive on schedule whatever the cluster does, and latency counts
+//! from the intended time. The only bound is `clients.buyers_in_flight_max`. The tool sheds
+//! arrivals above it, and counts each one.
 
 pub mod auditor;
 pub mod buyer;
@@ -32,14 +34,14 @@ pub use gauges::Gauges;
 #[doc(hidden)]
 pub use crate::aliases::traffic::*;
 
-/// Where buyers, the provider and the cluster meet.
+/// The state that buyers and the provider share, including the client.
 pub struct Market {
     pub(crate) client: Client,
     pub(crate) provider: Provider,
     pub(crate) codes: SerialCodes,
     pub(crate) gauges: Arc<Gauges>,
     pub(crate) clients: Clients,
-    /// Requests that were given up while their effect was unknown.
+    /// Requests that were abandoned while their outcome was unknown.
     pub(crate) left_unknown: parking_lot::Mutex<Vec<Request>>,
     buyers: Crowd,
     history_closed: AtomicBool,
@@ -60,7 +62,7 @@ impl Market {
         })
     }
 
-    /// The history can no longer be written: the run must end.
+    /// Whether the history can no longer be written, so that the run must end.
     #[must_use]
     pub fn history_is_closed(&self) -> bool {
         self.history_closed.load(Ordering::Relaxed)
@@ -72,7 +74,8 @@ impl Market {
         }
     }
 
-    /// Waits until all buyers have left and the provider has delivered every notice; false if they did not within `wait`.
+    /// Waits until all buyers have left and the provider has delivered every notification. Returns
+    /// false if that takes longer than `wait`.
     pub async fn wait_finished(&self, wait: Duration) -> bool {
         let finished = async {
             self.buyers.wait_empty().await;
@@ -81,14 +84,15 @@ impl Market {
         tokio::time::timeout(wait, finished).await.is_ok()
     }
 
-    /// Sends everybody away who is still there, so that nothing is written any more: what they had sent is unknown.
+    /// Cancels all remaining buyers and deliveries, so that nothing more is written. Their calls in
+    /// flight become unknown.
     pub async fn close(&self) {
         self.buyers.send_away().await;
         self.provider.give_up().await;
     }
 }
 
-/// Lets the buyers of the scenario arrive from now on. `epoch_ms` is the Unix time of the start.
+/// Starts the scenario's buyers on schedule, from now. `epoch_ms` is the Unix time of the start.
 pub async fn arrive(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
     let (buyers, length) = (scenario.buyers(), scenario.traffic_length());
     let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
@@ -102,7 +106,7 @@ pub async fn arrive(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
         let due = arrived_by(scenario.traffic.arrivals, buyers, u64::try_from(now.as_millis()).unwrap_or(u64::MAX), length_ms);
         let count = due - arrived;
         for nth in 1..=count {
-            // Evenly between this look and the last.
+            // Spread evenly between the previous tick and this one.
             let intended = start + looked + (now - looked) * nth / count;
             let intended_ms = epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
             enter(market, &scenario, seed, arrived + nth, intended, intended_ms);
@@ -133,7 +137,7 @@ pub(crate) mod tests {
     use crate::history::{HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock};
     use crate::host::network::Door;
 
-    /// The history of a market, to be read when the market is gone.
+    /// The history of a test's traffic, to be read once the traffic has been dropped.
     pub(crate) struct OnFile {
         folder: tempfile::TempDir,
         writer: HistoryWriter,
@@ -146,7 +150,7 @@ pub(crate) mod tests {
         pub(crate) provider: Vec<ProviderEvent>,
     }
 
-    /// The smoke scenario's market, whose nodes are at these ports of this machine.
+    /// Traffic state for the smoke scenario, with nodes at these local ports.
     pub(crate) fn a_market(ports: &[u16], change: impl FnOnce(&mut Clients)) -> (Arc<Market>, OnFile) {
         let folder = tempfile::tempdir().unwrap();
         let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
@@ -162,13 +166,14 @@ pub(crate) mod tests {
         (market, OnFile { folder, writer })
     }
 
-    /// Nobody listens there, and no test is given it by chance.
+    /// Nothing listens on this port, and no test is assigned it by chance.
     pub(crate) const UNUSED_PORT: u16 = 1;
 
     impl OnFile {
-        /// Takes the market's last reference: what it wrote is on file when all who write are gone.
+        /// Takes the last reference, because the history is complete only when all writers are
+        /// gone.
         pub(crate) async fn read(self, market: Arc<Market>) -> Recorded {
-            drop(Arc::into_inner(market).expect("nobody else has it"));
+            drop(Arc::into_inner(market).expect("this is the last reference"));
             let Self { folder, writer } = self;
             tokio::task::spawn_blocking(|| writer.finish()).await.unwrap().unwrap();
             let mut recorded = Recorded::default();
@@ -185,8 +190,8 @@ pub(crate) mod tests {
     }
 
     #[tokio::test]
-    async fn who_still_waits_for_an_answer_is_sent_away_and_left_to_be_asked_about() {
-        // Accepts connections and never answers.
+    async fn close_cancels_waiting_buyers_and_leaves_requests_unknown() {
+        // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();

@@ -1,4 +1,4 @@
-//! The operator's part of a run: the series that are sold, and a policy in its middle.
+//! The operator's calls: opening the series, and setting a policy in the middle of the run.
 
 use anyhow::{Context, bail};
 
@@ -8,14 +8,14 @@ use crate::scenario::{Policy, Series, Span};
 use crate::traffic::Market;
 use crate::traffic::retry::Wish;
 
-/// Session of the operator: buyers start at 1.
+/// The operator's session. Those of buyers start at 1.
 const SESSION: u32 = 0;
 
 /// # Errors
-/// It is refused, or does not become known.
+/// The request is refused, or its outcome stays unknown.
 pub async fn open_series(market: &Market, series: &Series, payment_window: Span) -> anyhow::Result<()> {
     let request = Request::OpenSeries {
-        series: series.code.as_bytes().try_into().context("a series code of three characters")?,
+        series: series.code.as_bytes().try_into().context("a series code must have three characters")?,
         first_number: series.first_number,
         capacity: series.capacity,
         face_value_idr: i64::from(series.face_value_idr),
@@ -28,7 +28,8 @@ pub async fn open_series(market: &Market, series: &Series, payment_window: Span)
     }
 }
 
-/// Sets the first policy, again on purpose, and once otherwise and once too early, which must be refused.
+/// Sets the first policy, and repeats the request. It also sends a conflicting policy and a
+/// premature version, which must both be refused.
 ///
 /// # Errors
 /// The history can no longer be written.

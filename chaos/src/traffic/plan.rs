@@ -1,6 +1,6 @@
-//! Who each buyer is and what they will do: drawn from the seed and the buyer's number alone.
+//! The plan of each buyer, drawn from the seed and the buyer's number alone.
 //!
-//! What a buyer meets on the way is not drawn: answers, time-outs and retries are the run's.
+//! Responses, timeouts and retries are not planned. They depend on the run.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -34,9 +34,9 @@ pub struct Buyer {
     pub asks_payment: bool,
     pub verifies_serial: bool,
     pub after_issue: AfterIssue,
-    /// Of one who voids: pays once more afterwards.
+    /// A further payment that a voiding buyer makes after the void.
     pub pays_after_void: Option<Charge>,
-    /// Takes *not done* for the last word, and leaves for good.
+    /// The buyer leaves without a retry when a call ends *not done*.
     pub believes_not_done: bool,
 }
 
@@ -46,7 +46,7 @@ pub enum AfterIssue {
     Keeps,
     Voids {
         after_ms: u64,
-        /// Stamped at the same moment.
+        /// A document that is stamped concurrently.
         beside: Option<Digest>,
     },
     Stamps {
@@ -90,8 +90,8 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
         (rng.random_range(0..usize::from(scenario.cluster.nodes)), draw(&mut rng, shares.through_stream));
     let ending = ending(scenario, &mut rng);
 
-    let nobody = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
-    let [first, second, stray] = [(1, order), (2, order), (3, nobody)]
+    let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
+    let [first, second, stray] = [(1, order), (2, order), (3, no_order)]
         .map(|(nth, order)| Charge::draw(scenario, &mut rng, ChargeOf { buyer: number, nth, order, amount_idr }));
 
     let mut payments = vec![first];
@@ -130,8 +130,8 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     use_stamps(buyer, scenario, &mut rng)
 }
 
-/// What becomes of the stamps, and of a call that was not done. Drawn last: a scenario without these shares has the buyers that it
-/// always had.
+/// Draws the use of the stamps, and the reaction to *not done*. These are drawn last, so that they
+/// do not change the buyers of a scenario without these shares.
 fn use_stamps(buyer: Buyer, scenario: &Scenario, rng: &mut ChaCha8Rng) -> Buyer {
     let after_issue = after_issue(scenario, buyer.quantity, rng);
     let voids = matches!(after_issue, AfterIssue::Voids { .. });
@@ -173,7 +173,7 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
     let shares = &scenario.traffic.shares;
     let drawn = rng.random_range(0..Share::WHOLE);
     let pays_all_the_same = draw(rng, shares.pay_after_cancel);
-    let late_by_ms_max = u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("seconds");
+    let late_by_ms_max = u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
     let after_ms = scenario.traffic.payment_window.ms() + rng.random_range(0..=late_by_ms_max);
     let (cancel, leave) = (shares.cancel.ppm(), shares.cancel.ppm() + shares.never_pay.ppm());
     if drawn < cancel {
@@ -188,7 +188,7 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
 }
 
 impl Buyer {
-    /// For what comes after the issue.
+    /// Whether the buyer needs its serials after the issue.
     #[must_use]
     pub fn wants_serials(&self) -> bool {
         self.verifies_serial || self.after_issue != AfterIssue::Keeps
@@ -216,14 +216,14 @@ mod tests {
     use crate::client::Way;
 
     #[test]
-    fn a_buyer_is_the_same_for_the_same_seed_and_number() {
+    fn buyer_is_determined_by_seed_and_number() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         assert_eq!(buyer(&scenario, 7, 3, 1_000), buyer(&scenario, 7, 3, 1_000));
         assert_ne!(buyer(&scenario, 7, 3, 1_000), buyer(&scenario, 8, 3, 1_000));
     }
 
     #[test]
-    fn ids_are_never_shared_and_order_ids_follow_time() {
+    fn ids_are_unique_and_order_ids_follow_time() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, u64::from(number))).collect();
         assert!(buyers.is_sorted_by_key(|buyer| buyer.order));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn every_behaviour_of_the_scenario_occurs() {
+    fn every_configured_behaviour_occurs() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         let buyers: Vec<Buyer> = (1..20_000).map(|number| buyer(&scenario, 7, number, 0)).collect();
         let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);

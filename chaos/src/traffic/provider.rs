@@ -1,8 +1,10 @@
-//! The simulated payment provider: takes the buyers' money, keeps books of its own, and notifies until it is heard.
+//! The simulated payment provider, which takes payments, keeps its own books, and sends webhook
+//! notifications.
 //!
-//! As real ones do (domain.md), it sends each notice at least once: late, in any order, sometimes twice at once, sometimes again
-//! after it was answered, and again and again until it gets a 2xx, which here is any answer that is no error. Its books are the
-//! `Provider` records of the history; the judge joins them with the ledger.
+//! Like a real provider, it delivers at least once: late, in any order, sometimes twice at once,
+//! and sometimes again after the acknowledgement. It retries until it gets a 2xx, which here is any
+//! response that is not an error. Its books are the `Provider` records of the history, which the
+//! checker reconciles with the ledger.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -17,7 +19,7 @@ use crate::traffic::charge::Charge;
 use crate::traffic::retry::{Open, Pause, retry_of};
 use crate::util::task_group::Crowd;
 
-/// Deliveries at once: far above what any scenario makes.
+/// Concurrent deliveries. No scenario comes near this limit.
 const DELIVERIES_MAX: u32 = 1 << 20;
 /// Sessions of deliveries start here, those of buyers at 1.
 const FIRST_SESSION: u32 = 1 << 31;
@@ -25,11 +27,11 @@ const FIRST_SESSION: u32 = 1 << 31;
 pub struct Provider {
     deliveries: Crowd,
     next_session: AtomicU32,
-    /// How long each notice is kept back, while it is in trouble.
+    /// How long each notification is withheld during a provider fault.
     trouble: watch::Sender<Option<Duration>>,
 }
 
-/// Ends when it is dropped: all notices that are still kept back then come at once.
+/// A provider fault. Dropping it ends the fault, and releases all withheld notifications at once.
 pub struct Trouble<'a>(&'a Provider);
 
 impl Trouble<'_> {
@@ -56,7 +58,8 @@ impl Default for Provider {
 }
 
 impl Provider {
-    /// Takes the money now; the notice follows. Resolves when the first delivery was answered for good.
+    /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
+    /// its final response.
     pub fn charge(&self, market: &Arc<Market>, charge: Charge) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
         let charged_ns = market.client.recorder().now_ns();
@@ -76,36 +79,37 @@ impl Provider {
                 let delivered = delivery.clone().notify(charged_ns, answered).await;
                 delivery.market.note_closed(delivered);
             });
-            assert!(is_admitted, "{DELIVERIES_MAX} deliveries are far above what any scenario makes");
+            assert!(is_admitted, "more than {DELIVERIES_MAX} concurrent deliveries");
         }
         first_answer
     }
 
-    /// It goes on taking money, and keeps each notice back for `delay`.
+    /// Starts a fault in which the provider still takes money, but withholds each notification for
+    /// `delay`.
     #[must_use]
     pub fn trouble(&self, delay: Duration) -> Trouble<'_> {
         self.trouble.send_replace(Some(delay));
         Trouble(self)
     }
 
-    /// False, at once: it is in no trouble.
+    /// Waits while a fault withholds notifications. Returns false at once if there is no fault.
     async fn kept_back(&self) -> bool {
         let Some(delay) = *self.trouble.borrow() else { return false };
         drop(tokio::time::timeout(delay, self.trouble.subscribe().wait_for(Option::is_none)).await);
         true
     }
 
-    /// Waits until no notice is outstanding.
+    /// Waits until no notification is outstanding.
     pub async fn wait_delivered(&self) {
         self.deliveries.wait_empty().await;
     }
 
-    /// Drops the notices that are outstanding: their outcome is unknown.
+    /// Cancels the outstanding notifications, whose outcomes become unknown.
     pub async fn give_up(&self) {
         self.deliveries.send_away().await;
     }
 
-    /// Of a delivery, or of a call of the clerk.
+    /// Allocates a session for a delivery, or for a call by the clerk or the auditor.
     pub(crate) fn session(&self) -> u32 {
         self.next_session.fetch_add(1, Ordering::Relaxed)
     }
@@ -116,11 +120,11 @@ fn event(at_ns: u64, charge: &Charge, step: ProviderStep) -> Record {
     Record::Provider(ProviderEvent { at_ns, payment, order, amount_idr, step })
 }
 
-/// The notices of one charge.
+/// The notifications of one charge.
 #[derive(Clone)]
 struct Delivery {
     charge: Arc<Charge>,
-    /// Notices sent so far, over all repetitions.
+    /// Notifications sent so far, including repeats.
     sent: Arc<AtomicU32>,
     market: Arc<Market>,
 }
@@ -147,10 +151,10 @@ impl Delivery {
         Ok(())
     }
 
-    /// Returns the moment that was drawn, which latency counts from: waking up later is no excuse.
+    /// Returns the planned time. Latency counts from there, even if the task wakes up later.
     async fn wait_until_due(&self, from_ns: u64, delay_ms: u64) -> u64 {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
-        // The provider's own trouble is no latency of the cluster.
+        // A provider fault does not count as latency of the cluster.
         if self.market.provider.kept_back().await {
             self.market.client.recorder().now_ns()
         } else {
@@ -158,8 +162,8 @@ impl Delivery {
         }
     }
 
-    /// Sends one notice until it is answered for good: accepted, or refused.
-    /// (A forger is as stubborn; his notices are in nobody's books.)
+    /// Retries one notification until it is accepted or refused. A forged one is retried too, but
+    /// is not entered in the provider's books.
     async fn deliver(
         &self,
         notice: &Request,
@@ -187,7 +191,7 @@ impl Delivery {
             let charge = Arc::clone(&self.charge);
             let note: Beside = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
             let answer = open.send(call, is_ours.then_some(note)).await?;
-            let before_the_next = pause.after(&answer);
+            let backoff = pause.after(&answer);
             if let Answer::Sent(op, outcome) = answer {
                 let accepted = matches!(outcome, Outcome::Written(_));
                 if is_ours {
@@ -200,9 +204,9 @@ impl Delivery {
                 }
                 purpose = retry_of(purpose);
             }
-            tokio::time::sleep(before_the_next).await;
+            tokio::time::sleep(backoff).await;
         }
-        unreachable!("attempts are not bounded: a provider repeats its notice until it is heard")
+        unreachable!("attempts are not bounded: a provider retries until it gets a final response")
     }
 }
 
@@ -213,8 +217,8 @@ mod tests {
     use crate::traffic::tests::{Recorded, a_market};
 
     #[tokio::test]
-    async fn a_notice_counts_from_its_drawn_delay_over_all_attempts() {
-        // Accepts connections and never answers: every attempt times out.
+    async fn notification_latency_counts_from_planned_delay() {
+        // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = crate::scenario::Span::from_millis(5);
         let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |clients| clients.attempt_deadline = attempt);
@@ -243,7 +247,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_notice_is_kept_back_for_the_delay_or_until_the_trouble_ends() {
+    async fn notification_is_withheld_for_delay_or_until_fault_ends() {
         let provider = Provider::default();
         assert!(!provider.kept_back().await);
         let (down, mut notice) = (provider.trouble(Duration::MAX), Box::pin(provider.kept_back()));

@@ -1,4 +1,4 @@
-//! The same request again, at another node, until its outcome is known.
+//! Retries with backoff: a request is sent to each node in turn until its outcome is known.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
 use crate::scenario::Clients;
 
-/// From here on, a pause in vain would be a good part of the time that V14 gives a cluster to be quick again.
+/// A needless backoff of this length would use much of the recovery time that V14 allows.
 const LONG_PAUSE: Duration = Duration::from_millis(500);
 
 /// A request, and how to send it.
@@ -26,7 +26,7 @@ pub struct Wish {
 }
 
 impl Market {
-    /// Sends until the outcome is known: `None` if the buyer gave up before.
+    /// Retries until the outcome is known. Returns `None` if the buyer gives up first.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -34,8 +34,9 @@ impl Market {
         self.until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_known).await
     }
 
-    /// As [`Self::until_known`], but every attempt goes to the first node: no other is to make up for it. It is the tool's own
-    /// call, and gives up after `within`, however soon buyers do.
+    /// Like [`Self::until_known`], but every attempt goes to the first node, so that no other can
+    /// cover for it. This is the tool's own call, so it gives up after `within` instead of after a
+    /// buyer's attempts.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -45,7 +46,7 @@ impl Market {
         tokio::time::timeout(within, self.until(wish, vec![first], limits::ATTEMPTS_MAX, is_known)).await.unwrap_or(Ok(None))
     }
 
-    /// As [`Self::until_known`], for who takes *not done* for the last word.
+    /// Like [`Self::until_known`], but *not done* is final too.
     ///
     /// # Errors
     /// The history can no longer be written.
@@ -67,7 +68,7 @@ impl Market {
         for attempt in 0..attempts_max as usize {
             let call = Call {
                 session: wish.session,
-                // Of every attempt: whoever waited through an outage counts the whole of it.
+                // The same for every attempt, so that latency includes the whole of an outage.
                 intended_ns: wish.intended_ns,
                 node: nodes[(wish.first_node + attempt) % nodes.len()],
                 purpose,
@@ -75,10 +76,10 @@ impl Market {
                 way: wish.way,
             };
             let answer = open.send(call, None).await?;
-            let before_the_next = pause.after(&answer);
+            let backoff = pause.after(&answer);
             match answer {
                 Answer::Sent(_, outcome) if is_last(&outcome) => {
-                    // That nothing was done says nothing of an earlier send without an answer.
+                    // *Not done* says nothing about an earlier attempt that got no response.
                     if !matches!(outcome, Outcome::NotDone { .. }) {
                         open.is_known();
                     }
@@ -87,7 +88,7 @@ impl Market {
                 Answer::Sent(..) => purpose = retry_of(purpose),
                 Answer::NotSent => {}
             }
-            tokio::time::sleep(before_the_next).await;
+            tokio::time::sleep(backoff).await;
         }
         Ok(None)
     }
@@ -97,13 +98,13 @@ const fn is_known(outcome: &Outcome) -> bool {
     !matches!(outcome, Outcome::Unknown { .. } | Outcome::NotDone { .. })
 }
 
-/// Of an ordinary request; what was sent on purpose stays what it was.
+/// An ordinary request becomes a retry. Deliberate duplicates and conflicts keep their purpose.
 pub(crate) fn retry_of(purpose: Purpose) -> Purpose {
     if purpose == Purpose::Traffic { Purpose::Retry } else { purpose }
 }
 
-/// A request between its first send and its outcome. Whoever drops it while its effect may be unknown, by giving up or by being
-/// sent away, leaves it to be asked about after the heal.
+/// A request between its first attempt and its outcome. If it is dropped while its effect is
+/// unknown, because its sender gave up or was cancelled, it is queued for a look-up after the heal.
 pub(crate) struct Open<'a> {
     market: &'a Market,
     request: Option<Request>,
@@ -116,7 +117,7 @@ impl<'a> Open<'a> {
         Self { market, request: Some(request), in_flight: false, is_unknown: false }
     }
 
-    /// Sends once, and notes if nobody knows what came of it.
+    /// Sends one attempt, and records whether its outcome is unknown.
     pub(crate) async fn send(&mut self, call: Call, beside: Option<Beside>) -> Result<Answer, HistoryClosed> {
         self.in_flight = true;
         let answer = self.market.client.send(call, beside).await;
@@ -131,7 +132,7 @@ impl<'a> Open<'a> {
         answer
     }
 
-    /// An answer told what became of the request, and of those of its sends that were not answered.
+    /// Records that a response has settled the request, including its attempts without a response.
     pub(crate) fn is_known(&mut self) {
         self.request = None;
     }
@@ -149,15 +150,16 @@ impl Drop for Open<'_> {
     }
 }
 
-/// Doubles up to a maximum; each session's pauses differ a little, so that those who met one outage do not return as one.
+/// Exponential backoff with jitter for each session, so that the clients of one outage do not all
+/// return at once.
 pub(crate) struct Pause {
     next: Duration,
     max: Duration,
-    /// Percent of the pause.
+    /// Percentage of the nominal backoff.
     jitter: u32,
-    /// Nodes that the cluster can do without.
+    /// The number of node failures that the cluster tolerates.
     minority: usize,
-    /// Nodes that were passed over since the last pause.
+    /// Nodes skipped since the last backoff.
     passed: usize,
 }
 
@@ -169,7 +171,8 @@ impl Pause {
         Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, passed: 0 }
     }
 
-    /// Until the next node is called. One that is down or cut off says nothing of the others: no long pause is made for a minority of such.
+    /// The delay before calling the next node. A node that is down or partitioned says nothing
+    /// about the others, so a minority of such nodes causes no long backoff.
     pub(crate) fn after(&mut self, answer: &Answer) -> Duration {
         if answer.found_node_away() && self.next >= LONG_PAUSE && self.passed < self.minority {
             self.passed += 1;
@@ -189,7 +192,7 @@ mod tests {
     use crate::scenario::Span;
     use crate::traffic::tests::{Recorded, UNUSED_PORT, a_market};
 
-    /// Milliseconds, of a session that takes three quarters of each.
+    /// Backoffs in milliseconds, for a session with a jitter of 75 percent.
     fn pauses(nodes: usize, answer: &Answer) -> [u128; 8] {
         let (retry_pause, retry_pause_max) = (Span::from_millis(200), Span::from_millis(2_000));
         let mut pause = Pause::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
@@ -201,14 +204,14 @@ mod tests {
     }
 
     #[test]
-    fn pauses_double_up_to_their_maximum() {
+    fn backoff_doubles_up_to_maximum() {
         assert_eq!(pauses(3, &not_done("OVERLOADED")), [150, 300, 600, 1_200, 1_500, 1_500, 1_500, 1_500]);
     }
 
-    /// `power-cut`, seeds 21 and 31: buyers met the last node to come back, and slept while two served. `isolate-leader-one-way`, seed 6:
-    /// they met the old leader.
+    /// Otherwise a buyer that reaches the last node to restart, or an isolated old leader, sleeps
+    /// while the majority serves.
     #[test]
-    fn no_long_pause_is_made_for_a_minority_that_is_down_or_cut_off() {
+    fn unavailable_minority_causes_no_long_backoff() {
         for down in [not_done("CONNECTION_REFUSED"), not_done("NO_LEADER"), Answer::NotSent] {
             assert_eq!(pauses(3, &down), [150, 300, 0, 600, 0, 1_200, 0, 1_500]);
             assert_eq!(pauses(5, &down), [150, 300, 0, 0, 600, 0, 0, 1_200]);
@@ -216,8 +219,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_attempt_counts_from_the_moment_that_was_intended() {
-        // Nobody listens there: each attempt is known not to have been sent.
+    async fn every_attempt_counts_from_intended_time() {
+        // Nothing listens there, so each attempt is known not to have been sent.
         let (market, recorded) = a_market(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
         let wish = a_wish(123);
         assert_eq!(market.until_known(wish).await, Ok(None));
@@ -227,7 +230,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_wants_an_answer_of_one_node_asks_no_other_and_more_often_than_a_buyer() {
+    async fn pinned_request_stays_on_one_node_and_outlasts_buyer_attempts() {
         let (market, recorded) = a_market(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
         let mut sending = Box::pin(market.until_known_there(Wish { first_node: 4, ..a_wish(1) }, Duration::from_secs(60)));
         while market.client.recorder().ops_so_far() < 3 {
@@ -239,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_takes_not_done_for_the_last_word_sends_once() {
+    async fn not_done_is_final_for_until_told() {
         let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
         assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert!(market.left_unknown.lock().is_empty());
@@ -247,8 +250,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_an_earlier_send_did_is_left_to_be_asked_about_though_a_later_one_did_nothing() {
-        // Accepts connections and never answers.
+    async fn unknown_attempt_stays_unknown_after_later_not_done() {
+        // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
@@ -258,8 +261,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_request_that_is_cut_off_is_unknown_and_left_to_be_asked_about() {
-        // Accepts connections and never answers.
+    async fn cancelled_request_is_unknown_and_queued_for_lookup() {
+        // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |_| {});
         let mut sending = Box::pin(market.until_known(a_wish(1)));

@@ -1,5 +1,7 @@
-//! What one watches of the ledger while the run lasts: one reader, at whichever node is up, who goes on where the last one left him.
-//! The judge compares what he was told with the log: each event once, in order, none made up.
+//! Capture of the ledger's event stream during the run.
+//!
+//! One reader watches whichever node is up, and resumes where it left off. The checker compares the
+//! events with the log: each must appear once and in order, and none may be invented.
 
 use std::sync::Arc;
 
@@ -13,7 +15,7 @@ use crate::history::{DelimitedWriter, RunFolder};
 use crate::limits;
 use crate::proto::admin::{WatchLedgerRequest, WatchLedgerResponse};
 
-/// What was told so far.
+/// The event file, and the position at which to resume.
 pub struct EventTail {
     writer: DelimitedWriter,
     next: WatchLedgerRequest,
@@ -21,12 +23,12 @@ pub struct EventTail {
 
 impl EventTail {
     /// # Errors
-    /// The file cannot be made.
+    /// The file cannot be created.
     pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
         Ok(Self { writer: DelimitedWriter::create(&folder.events())?, next: WatchLedgerRequest::default() })
     }
 
-    /// Reads on until `stop`, at the next node whenever one breaks off.
+    /// Reads until `stop`, moving to the next node whenever a stream breaks.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -47,7 +49,7 @@ impl EventTail {
     /// Reads up to `index` at least, and closes the file.
     ///
     /// # Errors
-    /// No node tells so much, or the file cannot be written.
+    /// No node delivers the events up to `index`, or the file cannot be written.
     pub async fn finish(mut self, cluster: &Cluster, index: u64) -> anyhow::Result<()> {
         let deadline = Instant::now() + limits::ADMIN_DEADLINE;
         for node in cluster.nodes() {
@@ -59,18 +61,18 @@ impl EventTail {
         }
         self.writer.finish().context("closing events.bin")?;
         if self.next.from_index <= index {
-            bail!("events were told up to log index {}, {index} wanted", self.next.from_index);
+            bail!("the event stream ends at log index {}, but must reach {index}", self.next.from_index);
         }
         Ok(())
     }
 
-    /// Until the node breaks off, or has told of `index`.
+    /// Reads until the stream breaks or has reached `index`.
     async fn read_from(&mut self, node: &Node, index: u64) -> anyhow::Result<()> {
         let mut admin = node.admin();
         let opening = admin.watch_ledger(self.next.clone());
         let Ok(Ok(answers)) = timeout(limits::ADMIN_DEADLINE, opening).await else { return Ok(()) };
         let mut answers = answers.into_inner();
-        // Marks come every few seconds: without one the node is stopped, or cut off.
+        // Progress marks arrive every few seconds. Without one, the node is paused or partitioned.
         while self.next.from_index <= index
             && let Ok(Ok(Some(answer))) = timeout(limits::SILENT_WATCH_MAX, answers.message()).await
         {

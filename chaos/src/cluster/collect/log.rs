@@ -1,7 +1,8 @@
-//! The committed log, read while the run lasts and compared over the nodes at its end.
+//! Export of the committed log into `log.bin`.
 //!
-//! While the run lasts it is read from whichever node answers, before it is purged. At the end every node is asked for all that it
-//! still holds: the judge finds an index twice in the file, and the entries must be the same.
+//! During the run, entries are read from whichever node responds, before they are purged. At the
+//! end, every node exports all that it still holds. An index then appears more than once in the
+//! file, and the checker requires its entries to be equal.
 
 use std::sync::Arc;
 
@@ -16,13 +17,13 @@ use crate::history::{DelimitedWriter, RunFolder};
 use crate::limits;
 use crate::proto::admin::{ExportLogRequest, ExportLogResponse};
 
-/// `log.bin`, for all who add to it.
+/// A shared writer of `log.bin`.
 #[derive(Clone)]
 pub struct LogFile(Arc<Mutex<DelimitedWriter>>);
 
 impl LogFile {
     /// # Errors
-    /// The file cannot be made.
+    /// The file cannot be created.
     pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
         Ok(Self(Arc::new(Mutex::new(DelimitedWriter::create(&folder.log())?))))
     }
@@ -31,7 +32,7 @@ impl LogFile {
         self.0.lock().write(entry).map_err(ReadError::File)
     }
 
-    /// All that one node has not purged.
+    /// Appends every entry that the node has not purged.
     pub(super) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
         let status = node.status().await.ok_or_else(|| no_answer(node.id()))?;
         let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
@@ -43,7 +44,7 @@ impl LogFile {
     }
 
     fn finish(self) -> anyhow::Result<()> {
-        let writer = Arc::into_inner(self.0).context("somebody may still add to it")?;
+        let writer = Arc::into_inner(self.0).context("the file still has other writers")?;
         Ok(writer.into_inner().finish()?)
     }
 }
@@ -52,7 +53,7 @@ impl LogFile {
 pub struct LogTail {
     file: LogFile,
     next_index: u64,
-    /// Where the last read ended in an error.
+    /// The error of the last failed read.
     trouble: Option<String>,
 }
 
@@ -62,7 +63,8 @@ impl LogTail {
         Self { file, next_index: 0, trouble: None }
     }
 
-    /// Reads on until `stop`, from the first node that has more. One that has not may be far behind the others.
+    /// Reads until `stop`, from the first node that has new entries. A node without any may be
+    /// lagging.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -81,7 +83,7 @@ impl LogTail {
                     Ok(()) if self.next_index > next_index => break,
                     Ok(()) => {}
                     // The next node may be up, or reach back further.
-                    Err(ReadError::Node(trouble)) => self.trouble = Some(trouble),
+                    Err(ReadError::Node(error)) => self.trouble = Some(error),
                     Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
                 }
                 turn += 1;
@@ -92,7 +94,7 @@ impl LogTail {
     /// Reads up to `index` at least, then from every node what it still holds, and closes the file.
     ///
     /// # Errors
-    /// No node has the log from where this one ends, a node does not give what it holds, or the file cannot be written.
+    /// No node has the next entries, a node fails to export its log, or the file cannot be written.
     pub async fn finish(mut self, cluster: &Cluster, index: u64) -> anyhow::Result<()> {
         for node in cluster.nodes() {
             if self.next_index > index {
@@ -100,34 +102,34 @@ impl LogTail {
             }
             match self.read_from(node).await {
                 Ok(()) => {}
-                Err(ReadError::Node(trouble)) => self.trouble = Some(trouble),
+                Err(ReadError::Node(error)) => self.trouble = Some(error),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
         }
-        let mut troubles = Vec::new();
+        let mut errors = Vec::new();
         if self.next_index <= index {
-            let (next, trouble) = (self.next_index, self.trouble.take().unwrap_or_default());
-            troubles.push(format!("the exported log ends before index {next}, {index} wanted: {trouble}"));
+            let (next, error) = (self.next_index, self.trouble.take().unwrap_or_default());
+            errors.push(format!("the exported log ends before index {next}, but must reach {index}: {error}"));
         }
         for node in cluster.nodes() {
             match self.file.add_all_of(node).await {
                 Ok(()) => {}
-                Err(ReadError::Node(trouble)) => troubles.push(format!("the log of each node is to be compared: {trouble}")),
+                Err(ReadError::Node(error)) => errors.push(format!("failed to export a node's log for comparison: {error}")),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
         }
         self.file.finish().context("closing log.bin")?;
-        if troubles.is_empty() { Ok(()) } else { bail!(troubles.join("; ")) }
+        if errors.is_empty() { Ok(()) } else { bail!(errors.join("; ")) }
     }
 
-    /// Goes on where the last read ended.
+    /// Resumes where the last read ended.
     async fn read_from(&mut self, node: &Node) -> Result<(), ReadError> {
         let mut entries = Export::open(node, self.next_index).await?;
         while let Some(entry) = entries.next().await? {
-            // Only what follows: a node must not bridge a hole by starting later.
+            // Accept only the next index: a node must not hide a gap by starting later.
             if entry.log_index > self.next_index && self.next_index > 0 {
                 return Err(ReadError::Node(format!(
-                    "node {}: {} followed {}",
+                    "node {}: log index {} followed {}",
                     node.id(),
                     entry.log_index,
                     self.next_index - 1
@@ -140,7 +142,7 @@ impl LogTail {
     }
 }
 
-/// One node's answer, entry by entry.
+/// One node's stream of log entries.
 struct Export {
     node: u16,
     entries: tonic::Streaming<ExportLogResponse>,
@@ -161,7 +163,7 @@ impl Export {
 }
 
 fn no_answer(node: u16) -> ReadError {
-    ReadError::Node(format!("node {node}: no answer"))
+    ReadError::Node(format!("node {node}: no response"))
 }
 
 fn refused(node: u16, status: &tonic::Status) -> ReadError {

@@ -1,7 +1,7 @@
-//! What the nodes say of themselves while the run lasts, and what they hold at its end.
+//! Collection of evidence from the nodes, during the run and at its end.
 //!
-//! Status and digests go into the history (`watch`), the committed log into `log.bin` (`log`), the whole ledger of every
-//! replica into `scans/`.
+//! Statuses and digests go into the history (`watch`), the committed log into `log.bin` (`log`),
+//! ledger events into `events.bin` (`events`), and each replica's whole ledger into `scans/`.
 
 mod events;
 mod log;
@@ -24,7 +24,7 @@ pub use log::{LogFile, LogTail};
 pub use metric::payments_shed;
 pub use watch::{note_status, sample_status, watch_footprints, watch_node};
 
-/// Also when nobody is left who could say it.
+/// Waits for the stop signal, or for its sender to be dropped.
 async fn stopped(stop: &mut tokio::sync::watch::Receiver<bool>) {
     drop(stop.wait_for(|stop| *stop).await);
 }
@@ -35,8 +35,9 @@ fn interval(period: Duration) -> tokio::time::Interval {
     interval
 }
 
-/// Has a node that may be damaged show its whole ledger and all of its log. What it cannot read ends it, and this with it; what it
-/// does show is judged as the others' is: the digest of its records by V13, its entries by V16.
+/// Makes a possibly corrupt node return its whole ledger and log. If it cannot read something, it
+/// exits, which ends this call. Whatever it does return is checked like any replica's data: its
+/// digest by V13, and its entries by V16.
 ///
 /// # Errors
 /// The history or `log.bin` cannot be written.
@@ -53,7 +54,7 @@ pub async fn read_through(node: &Node, recorder: &Recorder, log: &LogFile) -> an
     }
 }
 
-/// As far as the node gives it: the header, if it came so far.
+/// Reads as much of the ledger as the node returns. Returns the header, if it arrived.
 async fn read_ledger(node: &Node) -> Option<ScanHeader> {
     let mut items = node.admin().scan_ledger(ScanLedgerRequest {}).await.ok()?.into_inner();
     let Item::Header(header) = items.message().await.ok()??.item? else { return None };
@@ -61,10 +62,10 @@ async fn read_ledger(node: &Node) -> Option<ScanHeader> {
     Some(header)
 }
 
-/// One replica's whole ledger.
+/// Saves one replica's whole ledger.
 ///
 /// # Errors
-/// The node does not give it, or the file cannot be written.
+/// The scan fails, or the file cannot be written.
 pub async fn scan(node: &Node, folder: &RunFolder) -> anyhow::Result<()> {
     let whole = async {
         let mut writer = DelimitedWriter::create(&folder.scan(node.id()))?;
@@ -77,6 +78,6 @@ pub async fn scan(node: &Node, folder: &RunFolder) -> anyhow::Result<()> {
     };
     tokio::time::timeout(limits::SCAN_DEADLINE, whole)
         .await
-        .context("no answer")?
+        .context("no response")?
         .with_context(|| format!("scanning node {}", node.id()))
 }

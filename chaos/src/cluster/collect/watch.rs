@@ -1,4 +1,4 @@
-//! What each node says of itself while the run lasts: its status and its digests. And what it takes of the machine.
+//! Periodic sampling of each node's status, digests and resource use.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ pub async fn watch_node(
     }
 }
 
-/// Samples what all nodes take of the machine until `stop`.
+/// Samples the resource use of all nodes until `stop`.
 ///
 /// # Errors
 /// The history can no longer be written.
@@ -65,7 +65,7 @@ pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), Histo
     }
 }
 
-/// What it has just said of itself.
+/// Records a status that the node has just returned.
 ///
 /// # Errors
 /// The history can no longer be written.
@@ -93,7 +93,7 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
     }
 }
 
-/// Returns where to go on.
+/// Returns the index at which to resume.
 ///
 /// # Errors
 /// The history can no longer be written.
@@ -106,12 +106,13 @@ async fn sample_digests(node: &Node, recorder: &Recorder, from_index: u64) -> Re
     for (log_index, digest) in kept(&digests) {
         recorder.record(Record::Digest { at_ns: recorder.now_ns(), node: node.id(), log_index, digest })?;
     }
-    // A node that was restarted may have gone back: it is asked again from where it was.
+    // A restarted node may be behind this index. It is still asked from here.
     Ok(newest.map_or(from_index, |newest| newest + 1))
 }
 
-/// Of every node the same indexes: multiples of the stride, and the newest. One that a node left out is kept without a digest: there is
-/// one for each index that it applied.
+/// Keeps the same indexes for every node: multiples of the stride, and the newest. A node must have
+/// a digest for each index that it applied, so an index that it omitted is kept with an empty
+/// digest.
 fn kept(digests: &[IndexDigest]) -> Vec<(u64, Text)> {
     let newest = digests.last().map(|digest| digest.log_index);
     let is_kept = |index: u64| index.is_multiple_of(limits::DIGEST_STRIDE) || Some(index) == newest;
@@ -134,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_index_that_a_node_left_out_is_kept_without_a_digest() {
+    fn omitted_index_is_kept_with_empty_digest() {
         let listed = |indexes: &[u64]| {
             let digests = indexes.iter().map(|index| IndexDigest { log_index: *index, digest: format!("{index:x}") });
             let kept = kept(&digests.collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! What a kind of fault must and may be told, and which back end of the network can do it.
+//! Validation of a fault's parameters, and of its support by the network back end.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ enum Has {
     Always,
 }
 
-pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, told: &Parameters) -> anyhow::Result<()> {
+pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Parameters) -> anyhow::Result<()> {
     check_back_end(key, scenario.network.back_end, kind)?;
     let (name, hurt) = (kind.name(), kind.hurt());
     ensure!(
         hurt != Hurt::LosesDisks || !scenario.needs_network(),
-        "{key}: {name} cannot be done where the network is the tool's own: its links are between the members of the beginning"
+        "{key}: {name} cannot be combined with network faults or network.back_end, which link only the initial members"
     );
     let always_of = |wanted: Hurt| if hurt == wanted { Has::Always } else { Has::Never };
     let delay = match hurt {
@@ -28,30 +28,30 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, told: &Para
         _ => Has::Never,
     };
     let packets = if hits_packets(hurt) { Has::Always } else { Has::Never };
-    for (parameter, is_told, has) in [
-        ("delay", told.delay.is_some(), delay),
-        ("packets", told.packets.is_some(), packets),
-        ("offset", told.offset.is_some(), always_of(Hurt::WrongsClocks)),
-        ("point", told.point.is_some(), always_of(Hurt::Crashes)),
-        ("limit", told.limit.is_some(), if is_limit(hurt) { Has::Always } else { Has::Never }),
+    for (parameter, is_given, presence) in [
+        ("delay", given.delay.is_some(), delay),
+        ("packets", given.packets.is_some(), packets),
+        ("offset", given.offset.is_some(), always_of(Hurt::WrongsClocks)),
+        ("point", given.point.is_some(), always_of(Hurt::Crashes)),
+        ("limit", given.limit.is_some(), if is_limit(hurt) { Has::Always } else { Has::Never }),
     ] {
-        match (has, is_told) {
+        match (presence, is_given) {
             (Has::Always, false) => bail!("{key}: {name} needs a value for {parameter}"),
-            (Has::Never, true) => bail!("{key}: {name} has no {parameter}"),
+            (Has::Never, true) => bail!("{key}: {name} does not take {parameter}"),
             _ => {}
         }
     }
     for (parameter, value, max) in
-        [("delay", told.delay, limits::LINK_DELAY_MAX), ("offset", told.offset, limits::CLOCK_OFFSET_MAX)]
+        [("delay", given.delay, limits::LINK_DELAY_MAX), ("offset", given.offset, limits::CLOCK_OFFSET_MAX)]
     {
         if let Some(value) = value {
             span_within(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
         }
     }
-    if let Some(limit) = told.limit {
+    if let Some(limit) = given.limit {
         check_limit(key, kind, limit)?;
     }
-    told.packets.map_or(Ok(()), |packets| check_packets(key, kind, &packets))
+    given.packets.map_or(Ok(()), |packets| check_packets(key, kind, &packets))
 }
 
 const fn is_limit(hurt: Hurt) -> bool {
@@ -64,7 +64,7 @@ fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
         Hurt::LimitsMemory => "memory",
         _ => "descriptors",
     };
-    ensure!(limit.hurt() == kind.hurt(), "{key}: {} has no limit.{name}", kind.name());
+    ensure!(limit.hurt() == kind.hurt(), "{key}: {} does not take limit.{name}", kind.name());
     let key = format!("{key}.limit.{name}");
     match limit {
         Limit::Cpu(share) => check_cpu(&key, share),
@@ -78,7 +78,7 @@ fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
 
 pub(super) fn check_cpu(key: &str, share: Share) -> anyhow::Result<()> {
     let min = limits::CPU_SHARE_MIN;
-    ensure!(share >= min, "{key} must be {min} to 100%, is {share}");
+    ensure!(share >= min, "{key} must be {min} to 100%, but is {share}");
     Ok(())
 }
 
@@ -89,12 +89,12 @@ const fn hits_packets(hurt: Hurt) -> bool {
 fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
     let (name, hurt) = (kind.name(), kind.hurt());
     let can = match back_end {
-        // Of connections it knows nothing.
+        // The switch sees packets, not connections.
         BackEnd::Switch => hurt != Hurt::Resets,
         BackEnd::Proxies => !hits_packets(hurt),
         BackEnd::Nftables => !hits_packets(hurt) && !matches!(hurt, Hurt::Slows | Hurt::Resets),
     };
-    ensure!(can, "{key}: {name} cannot be done with network.back_end {:?}", back_end.name());
+    ensure!(can, "{key}: {name} is not supported by network.back_end {:?}", back_end.name());
     Ok(())
 }
 
@@ -105,7 +105,7 @@ fn check_packets(key: &str, kind: FaultKind, packets: &Packets) -> anyhow::Resul
         [("loss", packets.loss), ("reorder", packets.reorder), ("duplicate", packets.duplicate), ("corrupt", packets.corrupt)]
     {
         let max = limits::PACKETS_HIT_MAX;
-        ensure!(share <= max, "{key}.packets.{name} must be 0% to {max}, is {share}");
+        ensure!(share <= max, "{key}.packets.{name} must be 0% to {max}, but is {share}");
     }
     let rate = packets.bytes_per_s.map_or(limits::LINK_BYTES_PER_S_MAX, Size::bytes);
     let name = format!("{key}.packets.bytes_per_s (bytes)");
