@@ -1,10 +1,10 @@
-//! How the commands end when there is no cluster: the exit code, and on standard error what to try next.
+//! Exit codes and error messages of the commands when there is no cluster.
 
 use std::process::Command;
 
 use crate::support::stampede;
 
-/// An address of loopback where nobody listens.
+/// Returns a loopback address on which nothing listens.
 fn nobody() -> String {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap().to_string()
@@ -13,7 +13,7 @@ fn nobody() -> String {
 const ORDER: &str = "01932f5e-7c00-7000-8000-000000000001";
 
 #[test]
-fn each_way_to_fail_without_a_cluster_has_its_code_and_says_what_to_try() {
+fn failures_have_exit_codes_and_next_steps() {
     let nobody = nobody();
     let table: [(&[&str], i32, &str); 10] = [
         (&["no-such-command"], 2, "--help"),
@@ -36,7 +36,7 @@ fn each_way_to_fail_without_a_cluster_has_its_code_and_says_what_to_try() {
 }
 
 #[test]
-fn a_configuration_without_its_key_is_not_called_good() {
+fn validate_fails_without_the_key_file() {
     let root = env!("CARGO_MANIFEST_DIR");
     let files =
         ["--config", &format!("{root}/cluster-config/shared.toml"), "--config", &format!("{root}/cluster-config/node-1.toml")];
@@ -50,17 +50,17 @@ fn a_configuration_without_its_key_is_not_called_good() {
 }
 
 #[test]
-fn an_order_is_named_before_it_is_sent() {
+fn order_id_is_printed_before_sending() {
     let output = stampede(&["order", "place", "--series", "CPN", "--server", &nobody()]);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(stderr.starts_with("placing order "), "{stderr}");
-    assert!(output.stdout.is_empty(), "data alone goes to standard output");
+    assert!(output.stdout.is_empty(), "only data goes to standard output");
 }
 
-/// On a full disk, a list for the books must not end as if it were whole.
+/// Output that is truncated by a full disk must not look like success.
 #[test]
 #[cfg(target_os = "linux")]
-fn what_standard_output_does_not_take_is_an_error() {
+fn failed_write_to_stdout_is_an_error() {
     let full = std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_stampede")).arg("version").stdout(full).output().unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -68,7 +68,7 @@ fn what_standard_output_does_not_take_is_an_error() {
 }
 
 #[test]
-fn the_version_is_printed_as_a_table_and_as_json() {
+fn version_prints_table_and_json() {
     let table = stampede(&["version"]);
     assert!(table.status.success());
     assert!(String::from_utf8_lossy(&table.stdout).starts_with("version   0."));
@@ -76,11 +76,11 @@ fn the_version_is_printed_as_a_table_and_as_json() {
     let json: serde_json::Value = serde_json::from_slice(&json.stdout).unwrap();
     assert_eq!(json["profile"], "dev");
     let features = if cfg!(feature = "drill-controls") { &["DRILL-CONTROLS"][..] } else { &[] };
-    assert_eq!(json["features"], serde_json::json!(features), "whoever starts it is told what it takes");
+    assert_eq!(json["features"], serde_json::json!(features), "the version lists the enabled features");
 }
 
 #[test]
-fn the_files_of_cluster_config_are_valid_and_shown_with_their_origin() {
+fn sample_config_is_valid_and_shows_origins() {
     let root = env!("CARGO_MANIFEST_DIR");
     let shared = format!("{root}/cluster-config/shared.toml");
     let node = format!("{root}/cluster-config/node-1.toml");

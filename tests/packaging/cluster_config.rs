@@ -18,7 +18,7 @@ fn node(id: u64) -> Config {
 }
 
 #[test]
-fn each_node_listens_where_the_members_say_it_is() {
+fn listen_addresses_match_the_member_list() {
     let mut metrics = BTreeSet::new();
     for id in 1..=3 {
         let config = node(id);
@@ -35,7 +35,7 @@ fn each_node_listens_where_the_members_say_it_is() {
 }
 
 #[test]
-fn the_published_key_is_a_key_and_says_that_it_is_none() {
+fn sample_key_is_valid_and_marked_for_development() {
     let key = stampede::operations::serial_key::read(&node(1).serials.key_file).unwrap();
     assert!(key.is_for_development);
 }
@@ -52,25 +52,25 @@ fn every_exit_code_is_documented() {
 const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
 
 #[test]
-fn every_key_is_explained_as_the_program_explains_it() {
+fn keys_toml_is_up_to_date() {
     let path = folder().join("keys.toml");
     let made = format!("# Every key with its default: what `stampede config print` says. Made by a test.\n\n{}", reference());
     if std::env::var_os(UPDATE).is_some() {
         std::fs::write(&path, &made).unwrap();
     }
     let written = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(written == made, "{} is not what the code says: run this test with {UPDATE}=1", path.display());
+    assert!(written == made, "{} is out of date: run this test with {UPDATE}=1", path.display());
 }
 
 #[test]
-fn every_key_says_what_breaks_if_it_is_wrong() {
+fn every_key_documents_its_failure_mode() {
     for key in reference().split_terminator("\n\n") {
         assert!(key.contains("\n# If wrong: "), "{key}");
     }
 }
 
 #[test]
-fn the_samples_for_machines_and_containers_are_good_for_each_member() {
+fn systemd_and_container_samples_are_valid_for_each_member() {
     for (files, members) in [(&["systemd/shared.toml", "systemd/node.toml"][..], 5), (&["containers/cluster.toml"], 3)] {
         for id in 1..=members {
             let key = folder().join("dev-only-serial.key");
@@ -84,7 +84,7 @@ fn the_samples_for_machines_and_containers_are_good_for_each_member() {
 }
 
 #[test]
-fn no_file_is_without_a_test() {
+fn every_file_has_a_test() {
     let mut names: Vec<String> =
         std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();

@@ -1,4 +1,5 @@
-//! What `stampede generate` makes is taken by those who read it, as far as they are on this machine.
+//! Tests that the tools which consume the output of `stampede generate` accept it. A check is
+//! skipped if its tool is not installed.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +13,7 @@ fn generated(args: &[&str]) -> String {
 }
 
 #[test]
-fn completion_knows_the_commands_in_the_words_of_each_shell() {
+fn completions_cover_the_commands_in_each_shell() {
     for (shell, mark) in [("bash", "complete -F"), ("zsh", "#compdef stampede"), ("fish", "complete -c stampede")] {
         let script = generated(&["completion", shell]);
         assert!(script.contains(mark) && script.contains("log-level") && script.contains("bundle"), "{shell}");
@@ -27,9 +28,9 @@ fn completion_knows_the_commands_in_the_words_of_each_shell() {
 }
 
 #[test]
-fn the_manual_has_a_page_for_each_command_and_the_exit_codes() {
+fn manual_has_command_pages_and_exit_codes() {
     let page = generated(&["man"]);
-    assert!(page.contains(".TH stampede 1") && page.contains("11 works, but lacks a voter"), "{page}");
+    assert!(page.contains(".TH stampede 1") && page.contains("11  degraded: the cluster works"), "{page}");
     let folder = tempfile::tempdir().unwrap();
     generated(&["man", "--dir", folder.path().to_str().unwrap()]);
     for name in ["stampede.1", "stampede-health.1", "stampede-member-replace.1", "stampede-debug-bundle.1"] {
@@ -42,7 +43,7 @@ fn the_manual_has_a_page_for_each_command_and_the_exit_codes() {
 }
 
 #[test]
-fn prometheus_takes_the_generated_rules() {
+fn promtool_accepts_the_rules() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("stampede.yml");
     std::fs::write(&path, generated(&["prometheus-rules", "--runbooks", "https://wiki.example/stampede"])).unwrap();
@@ -51,7 +52,7 @@ fn prometheus_takes_the_generated_rules() {
 }
 
 #[test]
-fn dashboards_are_named_and_given_one_by_one_or_all() {
+fn dashboards_are_listed_printed_and_written() {
     let names = generated(&["dashboards"]);
     assert_eq!(names.lines().count(), 6, "{names}");
     for name in names.lines() {
@@ -64,10 +65,10 @@ fn dashboards_are_named_and_given_one_by_one_or_all() {
     generated(&["dashboards", "--dir", folder.path().to_str().unwrap()]);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 6);
     let nowhere = stampede(&["generate", "dashboards", "--dir", "/no/such/folder"]);
-    assert!(nowhere.status.code() == Some(1) && said(&nowhere).contains("a folder that is there"), "{}", said(&nowhere));
+    assert!(nowhere.status.code() == Some(1) && said(&nowhere).contains("an existing, writable folder"), "{}", said(&nowhere));
 }
 
-/// Of 10, which is a service without any protection.
+/// On systemd's scale, where 10 is a service without any protection.
 const EXPOSURE_MAX: f64 = 2.0;
 
 fn exposure(unit: &Path) -> Option<f64> {
@@ -77,13 +78,13 @@ fn exposure(unit: &Path) -> Option<f64> {
 }
 
 #[test]
-fn the_unit_exposes_little_and_systemd_knows_every_word_of_it() {
+fn systemd_unit_is_valid_and_hardened() {
     let folder = tempfile::tempdir().unwrap();
     generated(&["systemd", "--dir", folder.path().to_str().unwrap()]);
     let unit = folder.path().join("stampede.service");
     assert_eq!(std::fs::read_to_string(&unit).unwrap(), generated(&["systemd"]));
     let Some(checked) = output_of("systemd-analyze", &["verify", unit.to_str().unwrap()]) else { return };
-    // It is not installed here, and so is its manual not.
+    // Neither the binary nor its manual is installed here.
     let of_elsewhere = ["is not executable", "Command 'man "];
     let told = said(&checked);
     let others: Vec<&str> = told.lines().filter(|line| !of_elsewhere.iter().any(|known| line.contains(known))).collect();
@@ -95,7 +96,7 @@ fn the_unit_exposes_little_and_systemd_knows_every_word_of_it() {
     assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
 }
 
-/// Files below a folder, by their path there.
+/// Returns the relative paths of all files under a folder.
 fn files_in(folder: &Path) -> Vec<String> {
     let listed = Command::new("find").args([".", "-type", "f"]).current_dir(folder).output().unwrap();
     let mut files: Vec<String> = String::from_utf8(listed.stdout).unwrap().lines().map(|line| line[2..].to_owned()).collect();
@@ -104,7 +105,7 @@ fn files_in(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn what_compose_reads_is_generated_with_it_and_is_that_of_the_repository() {
+fn compose_files_are_complete_and_match_the_repository() {
     let folder = tempfile::tempdir().unwrap();
     generated(&["compose", "--dir", folder.path().to_str().unwrap()]);
     let ours = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config");
@@ -112,7 +113,7 @@ fn what_compose_reads_is_generated_with_it_and_is_that_of_the_repository() {
     for file in &files {
         assert_eq!(std::fs::read(folder.path().join(file)).unwrap(), std::fs::read(ours.join(file)).unwrap(), "{file}");
     }
-    // What is made into the image is built from the sources.
+    // These files only build the image from source.
     let of_the_image = ["Dockerfile", "image.sh"];
     let read = files_in(&ours.join("containers")).into_iter().filter(|file| !of_the_image.contains(&file.as_str()));
     let missing: Vec<String> = read.map(|file| format!("containers/{file}")).filter(|file| !files.contains(file)).collect();

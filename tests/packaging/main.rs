@@ -1,5 +1,5 @@
-//! What ships with the program: its command line, generated files, sample configuration, monitoring
-//! rules and release build. None of these tests starts a cluster.
+//! Tests of what ships with the program: its command line, generated files, sample configuration,
+//! monitoring rules and release build. None of them starts a cluster.
 #![allow(clippy::unwrap_used, unreachable_pub, reason = "a failed unwrap is a failed test")]
 
 mod support;

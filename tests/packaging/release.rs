@@ -1,4 +1,4 @@
-//! Drill controls and planted bugs cannot get into a release: the compiler refuses them.
+//! Tests that a release build with drill controls or planted bugs fails to compile.
 
 use std::process::Command;
 
@@ -20,7 +20,7 @@ fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
 }
 
 #[test]
-fn a_release_with_drill_controls_or_planted_bugs_does_not_compile() {
+fn release_rejects_drill_controls_and_planted_bugs() {
     assert_eq!(errors_of(None, false), None, "a release without them compiles");
     for feature in ["drill-controls", "planted-bugs"] {
         assert_eq!(errors_of(Some(feature), true), None, "a drill build with {feature} compiles");
@@ -29,9 +29,9 @@ fn a_release_with_drill_controls_or_planted_bugs_does_not_compile() {
     }
 }
 
-/// The guard recognises a release by this.
+/// The guard identifies a release build by its lack of debug assertions.
 #[test]
-fn the_release_profile_has_no_debug_assertions() {
+fn release_profile_has_no_debug_assertions() {
     let manifest: toml::Table = toml::from_str(include_str!("../../Cargo.toml")).unwrap();
     let release = manifest["profile"]["release"].to_string();
     assert!(!release.contains("debug-assertions = true"), "{release}");

@@ -1,4 +1,4 @@
-//! `config validate` and `config print`: what a node would be told, without starting one.
+//! `config validate|print`: loads a node's configuration without starting the node.
 
 use clap::Subcommand;
 
@@ -9,9 +9,9 @@ use crate::operations::node;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ConfigCommand {
-    /// Check files, environment and flags as `node` would
+    /// Validate configuration files, environment variables and flags as `node` would
     Validate(ConfigArgs),
-    /// Print the reference of all keys, or what is in effect
+    /// Print the reference of all keys, or the effective configuration
     Print(PrintArgs),
 }
 
@@ -19,10 +19,10 @@ pub(super) enum ConfigCommand {
 pub(super) struct PrintArgs {
     #[command(flatten)]
     config: ConfigArgs,
-    /// What a node started like this would use, in place of the reference
+    /// Print the values that a node started with these options would use, instead of the reference
     #[arg(long)]
     effective: bool,
-    /// Say of each value where it comes from
+    /// Show where each value comes from
     #[arg(long, requires = "effective")]
     show_origin: bool,
 }
@@ -36,8 +36,8 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
                 eprintln!("warning: {warning}");
             }
             match loaded.config.node.id {
-                0 => eprintln!("the configuration is good, of a node that joins, or has joined, by a token"),
-                id => eprintln!("the configuration of node {id} is good"),
+                0 => eprintln!("the configuration is valid for a node that joins, or has joined, with a token"),
+                id => eprintln!("the configuration of node {id} is valid"),
             }
         }
         ConfigCommand::Print(args) if args.effective => {

@@ -1,7 +1,8 @@
-//! Calls of the commands to the cluster: one server after another, until one answers or the time is up.
+//! RPC client of the commands: tries each server in turn until one responds or the timeout expires.
 //!
-//! Every write of the API is idempotent by an id that the caller chose before the first send. So a call whose outcome is
-//! unknown is sent again, to the next server, with the same id; only when the time is up is it reported as unknown.
+//! Every write is idempotent, keyed by an id that the caller chose before the first attempt. So a
+//! call with an unknown outcome is retried at the next server with the same id, and is reported as
+//! unknown only when the timeout expires.
 
 use std::time::Duration;
 
@@ -16,23 +17,23 @@ use crate::limits::{
     CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_PAUSE, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT,
 };
 
-/// The servers of one kind, and how long a command may take.
+/// Client or admin addresses, and the timeout of the command.
 #[derive(Debug, Clone)]
 pub(super) struct Servers {
     pub(super) addresses: Vec<String>,
-    /// `--server` or `--admin`, for what to try next.
+    /// `--server` or `--admin`, for use in error messages.
     pub(super) flag: &'static str,
     pub(super) within: Duration,
 }
 
-/// What a call is to its caller.
+/// Description of a call, for use in error messages.
 #[derive(Debug, Clone)]
 pub(super) struct Call {
-    /// "placing the order"
+    /// The action, such as "placing the order".
     pub(super) doing: &'static str,
-    /// The command that shows whether it happened; `None` of a read.
+    /// Command that shows whether the write took effect. `None` for a read.
     pub(super) ask: Option<String>,
-    /// The command that does the same again, with every id spelled out.
+    /// Command that repeats the write, with every id spelled out.
     pub(super) again: Option<String>,
 }
 
@@ -46,7 +47,7 @@ impl Call {
     }
 }
 
-/// One attempt at a call: a connection, and what is left of the time.
+/// One attempt at a call: a connection and its timeout.
 pub(super) struct Attempt {
     address: String,
     channel: Channel,
@@ -54,7 +55,7 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    /// Of the server that is asked.
+    /// Returns the address of the server.
     pub(super) fn address(&self) -> &str {
         &self.address
     }
@@ -63,7 +64,7 @@ impl Attempt {
         self.channel.clone()
     }
 
-    /// The remaining time travels with the call: the server answers in its own words before it is over.
+    /// Builds a request that carries the deadline, so the server can return its own error in time.
     pub(super) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.set_timeout(self.within);
@@ -71,25 +72,25 @@ impl Attempt {
     }
 }
 
-/// What an error of a server says about the call.
+/// Effect of a failed call, according to the server's error.
 enum Effect {
     None,
     Retry,
     Unknown,
 }
 
-/// The answers to the attempts so far.
+/// Summary of the failed attempts so far.
 #[derive(Default)]
 struct Told {
     may_have_happened: bool,
     last: Option<String>,
-    /// Each server of the last round says that it does not have the method.
+    /// Every server in the last round returned `UNIMPLEMENTED`.
     is_not_known: bool,
 }
 
 impl Told {
     fn hear(&mut self, address: &str, status: &Status) {
-        // Silence until the time is over does not take the place of a server's reason.
+        // A bare timeout must not overwrite a reason that a server gave.
         if self.last.is_none() || !is_silence(status) {
             self.last = Some(format!("{address}: {}", said(status)));
         }
@@ -99,7 +100,8 @@ impl Told {
 
 impl Servers {
     /// # Errors
-    /// The server's refusal, or that none answered; the code says whether it can have happened.
+    /// Fails if a server refuses the call or none responds. The exit code says whether the call may
+    /// have taken effect.
     pub(super) async fn call<T>(
         &self,
         call: &Call,
@@ -117,13 +119,14 @@ impl Servers {
                 let status = match timeout(within, send(Attempt { address: address.clone(), channel, within })).await {
                     Ok(Ok(response)) => return Ok(response.into_inner()),
                     Ok(Err(status)) => status,
-                    Err(_) => Status::deadline_exceeded("no answer in time"),
+                    Err(_) => Status::deadline_exceeded("no response in time"),
                 };
                 told.hear(address, &status);
                 match effect_of(&status) {
-                    // An earlier attempt may still be on its way to a leader, and find what this one did not.
+                    // An earlier attempt may still be in flight, and succeed where this one failed.
                     Effect::None if told.may_have_happened && may_yet_be_done(&status) => {}
-                    // It is made, but by whom? Or it was begun, and a member has gone since.
+                    // The earlier attempt may have formed the cluster, or have started to before a
+                    // member went down.
                     Effect::None if told.may_have_happened && is_of_an_init(&status) => {
                         return Err(self.give_up(call, told));
                     }
@@ -154,37 +157,37 @@ impl Servers {
         match code {
             _ if told.is_not_known => Failure::new(
                 code,
-                format!("{}: the server does not know the call; {last}", call.doing),
-                format!("is {} the right port, and the same version?", self.flag),
+                format!("{}: the server does not implement this call; {last}", call.doing),
+                format!("check that {} is the right port, and that the node runs the same version", self.flag),
             ),
             Code::OutcomeUnknown => Failure::new(
                 code,
                 format!("{}: outcome unknown after {within} ({last})", call.doing),
                 format!(
-                    "the same again is safe: {}; or ask: {}",
+                    "it is safe to retry: {}; or check with: {}",
                     call.again.as_deref().unwrap_or("repeat the command"),
                     call.ask.as_deref().unwrap_or_default()
                 ),
             ),
             Code::TimedOut => Failure::new(
                 code,
-                format!("{}: not done within {within}; last answer from {last}", call.doing),
+                format!("{}: not done within {within}; last response from {last}", call.doing),
                 format!(
-                    "see who leads with `stampede status`, then the same again with that node in {}, or with more --timeout",
+                    "find the leader with `stampede status` and retry with its address in {}, or increase --timeout",
                     self.flag
                 ),
             ),
             _ => Failure::new(
                 code,
                 format!("{}: cannot connect to {asked}", call.doing),
-                format!("check that a node runs there, or name others with {} host:port,host:port", self.flag),
+                format!("check that a node is running there, or specify others with {} host:port,host:port", self.flag),
             ),
         }
     }
 }
 
 async fn connect(address: &str, deadline: Instant) -> Result<Channel, ()> {
-    // A server that vanishes without a word is noticed, also while a long answer is silent.
+    // Keep-alives detect a server that disappears silently, even while a long stream is idle.
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
         .map_err(drop)?
         .connect_timeout(CLI_CONNECT_TIMEOUT)
@@ -196,15 +199,15 @@ async fn connect(address: &str, deadline: Instant) -> Result<Channel, ()> {
 const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
 const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
 
-/// A refusal that says nothing of what an earlier attempt did.
+/// Whether this is a refusal of `Init`, which does not reveal what an earlier attempt did.
 fn is_of_an_init(status: &Status) -> bool {
     [ALREADY_INITIALIZED, MEMBERS_INVALID].contains(&reason_of(status).as_str())
 }
 
-/// Refusals of a change of members that an earlier attempt may be the cause of, or that may pass.
+/// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
 const OF_MEMBERS: [&str; 5] = ["CHANGE_IN_PROGRESS", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
 
-/// An earlier attempt that is still on its way will be done when its refusal has passed.
+/// Whether the refusal is transient, so that an earlier attempt still in flight may yet succeed.
 fn may_yet_be_done(status: &Status) -> bool {
     let reason = reason_of(status);
     OF_MEMBERS.contains(&reason.as_str()) || Refusal::of_reason(&reason, "").is_some_and(Refusal::may_pass)
@@ -214,7 +217,8 @@ fn reason_of(status: &Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-/// The time was over before a server had said anything: "Timeout expired" of tonic, or our own "no answer in time".
+/// Whether the call timed out without a server's reason: tonic's "Timeout expired", or our own "no
+/// response in time".
 fn is_silence(status: &Status) -> bool {
     matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && reason_of(status).is_empty()
 }
@@ -223,8 +227,8 @@ fn said(status: &Status) -> &str {
     if status.message().is_empty() { status.code().description() } else { status.message() }
 }
 
-/// Without details a status does not come from our error table, but from a gRPC library, a proxy or a broken connection: whatever
-/// its code, it says nothing of what the ledger did.
+/// Reads the effect from the error details. A status without them comes from a gRPC library, a
+/// proxy or a broken connection, and says nothing about what the ledger did, whatever its code.
 fn effect_of(status: &Status) -> Effect {
     match status.get_details_error_info().and_then(|info| info.metadata.get("effect").cloned()).as_deref() {
         Some("none") => Effect::None,
@@ -245,54 +249,58 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     let message =
         if reason.is_empty() { format!("{}: {told}", call.doing) } else { format!("{}: {told} ({reason})", call.doing) };
     let (code, next) = match (reason.as_str(), status.code()) {
-        (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "it is there already: see `stampede status`"),
-        (MEMBERS_INVALID, _) => (Code::Failed, "nothing was changed: when every member runs and fits, the same again"),
+        (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "the cluster already exists: see `stampede status`"),
+        (MEMBERS_INVALID, _) => {
+            (Code::Failed, "nothing was changed: retry when every member is running and correctly configured")
+        }
         ("CHANGE_IN_PROGRESS", _) => (
             Code::RefusedForSafety,
-            "one change at a time: see `stampede member list`, and give the command again that began it",
+            "only one change can run at a time: check `stampede member list`, and repeat the command that started it",
         ),
-        ("MEMBER_UNKNOWN", _) => (Code::NotFound, "see who is a member with `stampede member list`"),
+        ("MEMBER_UNKNOWN", _) => (Code::NotFound, "list the members with `stampede member list`"),
         ("MEMBERS_FULL", _) => {
-            (Code::RefusedForSafety, "promote or remove a learner, or let a token expire: `stampede member list`")
+            (Code::RefusedForSafety, "promote or remove a learner, or wait for a token to expire: see `stampede member list`")
         }
-        ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "see it catch up with `stampede member list`, then the same again"),
-        ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "bring members back first: `stampede member list` says which answer"),
-        ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer"),
-        ("SERIES_UNKNOWN", _) => (Code::NotFound, "see which there are with `stampede series list`"),
+        ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "watch it catch up with `stampede member list`, then retry"),
+        ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "restore the unreachable members first: see `stampede member list`"),
+        ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer stamps"),
+        ("SERIES_UNKNOWN", _) => (Code::NotFound, "list the series with `stampede series list`"),
         ("ORDER_ID_REUSED" | "SERIES_REUSED", _) => {
-            (Code::Failed, "the id stands for another request: look it up, or choose a new id")
+            (Code::Failed, "the id belongs to a different request: look it up, or choose a new id")
         }
         ("OTHER_SERIAL_KEY", _) => (
             Code::RefusedForSafety,
-            "ask another node; give this one the others' serials.key_file and restart it: never another key",
+            "use another node; restart this one with the other nodes' serials.key_file, never with a different key",
         ),
         ("PAYMENT_ID_REUSED", _) => {
-            (Code::Failed, "see what is known of it with `stampede payment get`; another payment has another --payment-id")
+            (Code::Failed, "look it up with `stampede payment get`; a different payment needs a different --payment-id")
         }
         ("PAYMENT_UNKNOWN", _) => {
-            (Code::NotFound, "the money did not come here, or has another id: see `stampede payment list`")
+            (Code::NotFound, "the payment was not recorded, or has a different id: see `stampede payment list`")
         }
-        ("ORDER_UNKNOWN", _) => (Code::NotFound, "check the id; `stampede order list` has all orders"),
-        ("REFUND_REUSED", _) => {
-            (Code::Failed, "it was settled otherwise before: if you paid it out too, it went back twice; compare your books")
-        }
-        ("REFUND_UNKNOWN", _) => (Code::NotFound, "see what is owed back with `stampede refund list`"),
-        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; see the amount with `stampede refund list`"),
+        ("ORDER_UNKNOWN", _) => (Code::NotFound, "check the id; `stampede order list` shows all orders"),
+        ("REFUND_REUSED", _) => (
+            Code::Failed,
+            "it was already settled differently: check your books, because if you also paid it out, it was refunded twice",
+        ),
+        ("REFUND_UNKNOWN", _) => (Code::NotFound, "list the refunds due with `stampede refund list`"),
+        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; look up the amount with `stampede refund list`"),
         ("ORDER_NOT_ISSUED" | "ORDER_VOIDED" | "ORDER_EXPIRED", _) => {
-            (Code::Failed, "see what became of it with `stampede order get`")
+            (Code::Failed, "check the order's state with `stampede order get`")
         }
-        ("ORDER_ISSUED", _) => (Code::Failed, "it is paid: `stampede order void` takes it back, and says what is lost"),
-        ("ORDER_STAMPED" | "VOID_WINDOW_CLOSED", _) => (Code::Failed, "it can no longer be voided; its stamps stay good"),
+        ("ORDER_ISSUED", _) => (Code::Failed, "the order is paid: `stampede order void` shows what would be lost and voids it"),
+        ("ORDER_STAMPED" | "VOID_WINDOW_CLOSED", _) => {
+            (Code::Failed, "the order can no longer be voided; its stamps remain valid")
+        }
         ("ORDER_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
         ("POLICY_VERSION_REUSED" | "POLICY_VERSION_SKIPPED", _) => {
-            (Code::Failed, "somebody else may have set it; see `stampede settings get`")
+            (Code::Failed, "another operator may have changed the policy; check `stampede settings get`")
         }
-        ("POSITION_AHEAD" | "POSITION_GONE", _) => (
-            Code::VerificationFailed,
-            "the position is of another cluster, or of one that was restored since: is --admin the right one?",
-        ),
+        ("POSITION_AHEAD" | "POSITION_GONE", _) => {
+            (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
+        }
         (_, GrpcCode::NotFound) => (Code::NotFound, "check the id"),
-        (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct the named value; --help says what is accepted"),
+        (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct that value; --help shows what is accepted"),
         _ => (Code::Failed, "nothing was changed; see `stampede status`"),
     };
     Failure::new(code, message, next)
@@ -329,7 +337,7 @@ mod tests {
         refused(GrpcCode::Unavailable, "ANY", effect)
     }
 
-    /// Takes connections and never says a word.
+    /// Accepts connections and never responds.
     async fn silent_listener() -> (tokio::net::TcpListener, String) {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
@@ -337,7 +345,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_way_to_end_has_its_code() {
+    async fn maps_each_failure_to_its_exit_code() {
         let read = Call::read("reading");
         let table = [
             (write(), with_effect("none"), Code::Failed),
@@ -345,7 +353,7 @@ mod tests {
             (read.clone(), refused(GrpcCode::NotFound, "ORDER_UNKNOWN", "none"), Code::NotFound),
             (write(), with_effect("retry"), Code::TimedOut),
             (write(), with_effect("unknown"), Code::OutcomeUnknown),
-            // Not from the ledger: a proxy says such things after the execution, too.
+            // Not from the ledger: a proxy may return these after the call was executed.
             (write(), Status::unavailable("broken pipe"), Code::OutcomeUnknown),
             (write(), Status::not_found("no such route"), Code::OutcomeUnknown),
             (write(), Status::failed_precondition("proxy"), Code::OutcomeUnknown),
@@ -363,11 +371,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refusal_that_may_not_stand_stays_unknown_after_an_attempt_that_may_have_happened() {
+    async fn transient_refusal_after_unknown_attempt_stays_unknown() {
         let table = [
             ("SERIES_UNKNOWN", Code::OutcomeUnknown),
             ("STOCK_EXHAUSTED", Code::OutcomeUnknown),
-            // What the change itself that is under way is refused for, the second time.
+            // A retry may be refused because of its own first attempt, which is still in progress.
             ("CHANGE_IN_PROGRESS", Code::OutcomeUnknown),
             ("QUORUM_AT_RISK", Code::OutcomeUnknown),
             ("MEMBER_BEHIND", Code::OutcomeUnknown),
@@ -402,7 +410,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_server_is_given_what_is_left_of_the_time_and_no_more() {
+    async fn attempt_deadline_is_within_the_remaining_time() {
         let (_listener, address) = silent_listener().await;
         let short = ending_with(Code::TimedOut, &address);
         let read = Call::read("reading");
@@ -415,8 +423,8 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_that_a_server_gave_is_told_and_not_the_silence_in_which_the_time_ended() {
-        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no answer in time")] {
+    fn timeout_does_not_hide_the_servers_reason() {
+        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time")] {
             let mut told = Told::default();
             told.hear("a:1", &with_effect("retry"));
             told.hear("b:1", &silence);
@@ -425,16 +433,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_there_is_told_at_once_and_nothing_was_sent() {
+    async fn unreachable_server_fails_fast() {
         let started = Instant::now();
         let failure =
             servers(&["127.0.0.1:1"]).call::<()>(&write(), async |_| unreachable!("no connection")).await.unwrap_err();
         assert_eq!(failure.code, Code::Unreachable, "{failure}");
-        assert!(started.elapsed() < Duration::from_secs(30), "it does not wait for the time to be up");
+        assert!(started.elapsed() < Duration::from_secs(30), "it must not wait for the timeout");
     }
 
     #[tokio::test]
-    async fn a_server_that_is_not_there_is_passed_over() {
+    async fn unreachable_server_is_skipped() {
         let (listener, gone) = silent_listener().await;
         drop(listener);
         let (_listener, address) = silent_listener().await;

@@ -1,6 +1,7 @@
-//! `generate`: files that belong to this very program, made of it or carried in it, so that none can be of another version.
+//! `generate`: shell completions, manual pages and deployment files. They are derived from this
+//! binary or embedded in it, so they always match its version.
 //!
-//! To standard output, or with `--dir` into a folder that is there.
+//! Output goes to standard output or, with `--dir`, into an existing folder.
 
 use std::path::{Path, PathBuf};
 
@@ -20,10 +21,10 @@ macro_rules! carried {
 
 const RULES: &str = carried!("monitoring/rules.yml");
 const ALERTS: &str = carried!("monitoring/alerts.yml");
-/// Where the alerts say that their runbooks are.
+/// Prefix of the runbook links in the alerts.
 const RUNBOOK_PATH: &str = "runbook_url: runbooks/";
 
-/// Names of the files, and what is in them.
+/// File names and their contents.
 type Files = [(&'static str, &'static str)];
 
 const DASHBOARDS: &Files = &[
@@ -44,7 +45,7 @@ const SYSTEMD: &Files = &[
     ("node.env", carried!("systemd/node.env")),
 ];
 
-/// The whole folder that `compose.yml` stands in, as far as it needs it; rules and dashboards come to it.
+/// `compose.yml` and the files that it needs. The dashboards are written separately.
 const COMPOSE: &Files = &[
     ("compose.yml", carried!("compose.yml")),
     ("dev-only-serial.key", carried!("dev-only-serial.key")),
@@ -58,37 +59,40 @@ const COMPOSE: &Files = &[
 
 #[derive(Debug, Subcommand)]
 pub(super) enum GenerateCommand {
-    /// Completion for a shell, to be sourced or put where it looks: `source <(stampede generate completion bash)`
+    /// Print a shell completion script to source or install: `source <(stampede generate completion
+    /// bash)`
     Completion { shell: Shell },
-    /// The manual: of the whole program on standard output, or a page for each command
+    /// Print the main manual page; with --dir, write a page for each command
     Man(Folder),
-    /// Recording rules and alerts for Prometheus, in one file
+    /// Print the Prometheus recording rules and alerts as one file
     PrometheusRules(PrometheusRulesArgs),
-    /// Dashboards for Grafana: the names of them, one of them, or all
+    /// List the Grafana dashboards or print one; with --dir, write all of them
     Dashboards(DashboardsArgs),
-    /// A hardened unit for systemd; with --dir also its user, its folders, and a configuration for five machines
+    /// Print a hardened systemd unit; with --dir, also write its user and folder definitions and a
+    /// configuration for five machines
     Systemd(Folder),
-    /// Three nodes, Prometheus and Grafana in containers; with --dir also what they read
+    /// Print a Compose file for three nodes, Prometheus and Grafana; with --dir, also write the
+    /// files that they read
     Compose(Folder),
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Folder {
-    /// A folder to write to, in place of standard output; files of the same names are replaced
+    /// Write to this existing folder instead of standard output, replacing files of the same name
     #[arg(long)]
     dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct PrometheusRulesArgs {
-    /// Where the runbooks are: what stands before their names in the alerts
+    /// Base URL of the runbooks that the alerts link to
     #[arg(long, value_name = "URL")]
     runbooks: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct DashboardsArgs {
-    /// One, for standard output: overview, raft, storage, api, business or drill
+    /// Dashboard to print: overview, raft, storage, api, business or drill
     #[arg(conflicts_with = "dir")]
     name: Option<String>,
     #[command(flatten)]
@@ -125,11 +129,11 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
 fn manual() -> Result<String, Failure> {
     let mut page = Vec::new();
     let made = Man::new(Cli::command()).render(&mut page);
-    made.map_err(|error| Failure::new(Code::Failed, format!("cannot make the manual: {error}"), "report this"))?;
+    made.map_err(|error| Failure::new(Code::Failed, format!("cannot render the manual: {error}"), "report this as a bug"))?;
     Ok(String::from_utf8_lossy(&page).into_owned())
 }
 
-/// One file: the groups of both behind one `groups:`.
+/// Merges the recording rules and the alerts under one `groups:` key.
 fn rules(runbooks: Option<&str>) -> String {
     let alerts = ALERTS.split_once("\ngroups:\n").map_or(ALERTS, |(_, groups)| groups);
     let all = format!("{RULES}{alerts}");
@@ -148,7 +152,7 @@ fn dashboards(args: &DashboardsArgs) -> Result<(), Failure> {
             let found = names().zip(DASHBOARDS).find(|(name, _)| name == asked);
             let (_, (_, text)) = found.ok_or_else(|| {
                 let known = names().collect::<Vec<_>>().join(", ");
-                Failure::new(Code::Usage, format!("there is no dashboard {asked}"), format!("there are {known}"))
+                Failure::new(Code::Usage, format!("unknown dashboard {asked}"), format!("choose one of {known}"))
             })?;
             print(text);
         }
@@ -160,7 +164,7 @@ fn write_all(dir: &Path, files: &Files) -> Result<(), Failure> {
     files.iter().try_for_each(|(name, text)| write(dir, name, text))
 }
 
-/// `name` may have folders in it; `dir` must be there.
+/// Writes one file. Folders in `name` are created, but `dir` must exist.
 fn write(dir: &Path, name: &str, text: &str) -> Result<(), Failure> {
     let path = dir.join(name);
     let folder = path.parent().filter(|_| dir.is_dir());
@@ -171,7 +175,11 @@ fn write(dir: &Path, name: &str, text: &str) -> Result<(), Failure> {
 }
 
 fn cannot_write(path: &Path, error: &std::io::Error) -> Failure {
-    Failure::new(Code::Failed, format!("cannot write {}: {error}", path.display()), "name a folder that is there with --dir")
+    Failure::new(
+        Code::Failed,
+        format!("cannot write {}: {error}", path.display()),
+        "pass an existing, writable folder to --dir",
+    )
 }
 
 #[cfg(test)]
@@ -181,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_dashboard_of_the_folder_is_carried() {
+    fn every_dashboard_is_embedded() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/dashboards");
         let there: BTreeSet<String> =
             std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -189,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_and_alerts_are_one_list_of_groups_and_runbooks_are_where_they_are_said_to_be() {
+    fn rules_merge_into_one_list_and_use_the_runbook_url() {
         let plain = rules(None);
         let count = |text: &str, line: &str| text.lines().filter(|of| of.starts_with(line)).count();
         assert_eq!(count(&plain, "groups:"), 1);

@@ -1,5 +1,5 @@
-//! The commands of `stampede`: data on standard output, talk on standard error, an exit code that scripts can rely on, and
-//! after each failure what to try next.
+//! Command-line interface of `stampede`. Data goes to standard output and messages to standard
+//! error. Exit codes are stable, and every error suggests a next step.
 
 mod audit;
 mod check;
@@ -40,16 +40,32 @@ use self::connection::Servers;
 use self::output::Format;
 use super::exit::{self, Code, Failure};
 
-/// For `--help` and the manual; `cluster-config/README.md` has them with more words.
+/// Summary for `--help` and the manual page. `docs/cli.md` has the details.
 const EXIT_CODES: &str = "\
-Exit codes: 0 done; 1 failed, or refused by the ledger; 2 wrong usage; 3 unreachable: nothing was sent; 5 refused for safety; \
-6 outcome unknown: the same again is safe; 7 not found; 8 timed out; 9 configuration; 10 unhealthy; 11 works, but lacks a voter or can \
-spare none; 12 verification failed. Of `stampede node`: 20 disk failed; 21 what is on the disk is damaged; 22 the data directory is locked, of \
-another node, cluster or format; 23 consensus stopped; 24 removed from the cluster.";
+Exit codes:
+   0  success
+   1  failed, or refused by the ledger
+   2  usage error
+   3  unreachable: nothing was sent
+   5  refused for safety
+   6  outcome unknown: safe to retry
+   7  not found
+   8  timed out
+   9  invalid configuration
+  10  unhealthy
+  11  degraded: the cluster works, but has lost a voter or cannot tolerate a failure
+  12  verification failed
+
+Exit codes of `stampede node`:
+  20  disk I/O failed
+  21  data on disk is corrupt
+  22  the data directory is locked, or belongs to another node, cluster or format
+  23  consensus stopped
+  24  removed from the cluster";
 
 #[derive(Debug, Parser)]
-#[command(name = "stampede", version = version::LINE, about = "Sells and issues serial-numbered electronic stamps", propagate_version = true)]
-#[command(after_long_help = EXIT_CODES)]
+#[command(name = "stampede", version = version::LINE, about = "Sell and issue serial-numbered electronic stamps")]
+#[command(propagate_version = true, after_long_help = EXIT_CODES)]
 struct Cli {
     #[command(flatten)]
     global: Global,
@@ -58,9 +74,9 @@ struct Cli {
 }
 
 #[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Options of every command")]
+#[command(next_help_heading = "Global options")]
 struct Global {
-    /// Client addresses of nodes, host:port separated by commas; one after another is asked
+    /// Client addresses of the nodes, as comma-separated host:port; tried in order
     #[arg(
         long,
         global = true,
@@ -70,7 +86,7 @@ struct Global {
         value_delimiter = ','
     )]
     server: Vec<String>,
-    /// Operator addresses of nodes, host:port separated by commas
+    /// Admin addresses of the nodes, as comma-separated host:port
     #[arg(
         long,
         global = true,
@@ -80,10 +96,10 @@ struct Global {
         value_delimiter = ','
     )]
     admin: Vec<String>,
-    /// How long the command may take, all attempts together
+    /// Time limit for the whole command, including retries
     #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = humantime::parse_duration)]
     timeout: Duration,
-    /// How data is printed: for people, or for programs
+    /// Output format
     #[arg(short, long, global = true, value_name = "FORMAT", value_enum, default_value_t = Format::Table)]
     output: Format,
 }
@@ -98,13 +114,14 @@ impl Global {
     }
 }
 
-/// Where a configuration is read from; the later wins, key by key, and variables stand between files and flags.
+/// Configuration sources. Later ones override earlier ones key by key: files, then environment
+/// variables, then flags.
 #[derive(Debug, Clone, Args)]
 struct ConfigArgs {
-    /// A TOML file; may be given several times
+    /// TOML configuration file; may be repeated, and later files override earlier ones
     #[arg(long = "config", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// One value, over files and environment; may be given several times
+    /// Set one key, overriding files and environment variables; may be repeated
     #[arg(long = "set", value_name = "SECTION.KEY=VALUE")]
     set: Vec<String>,
 }
@@ -113,81 +130,82 @@ struct ConfigArgs {
 enum Command {
     /// Run one node until SIGTERM or SIGINT
     Node(node::NodeArgs),
-    /// Run a throw-away cluster of three nodes on this machine until Ctrl-C
+    /// Run a temporary three-node cluster on this machine until Ctrl-C
     Demo(demo::DemoArgs),
-    /// Make a cluster of the members that the node's configuration names; once, on one node
+    /// Form a cluster from the configured members; run it once, against one node
     Init(cluster::InitArgs),
-    /// Show what nodes know of themselves and of the cluster
+    /// Show each node's view of itself and the cluster
     Status(status::StatusArgs),
-    /// Whether the cluster works, and whether it would after one more loss, in one line and an exit code
+    /// Check that the cluster works and can tolerate a failure; the exit code gives the verdict
     Health(status::HealthArgs),
-    /// What happens now, on all nodes: a full screen, or lines where there is no terminal
+    /// Show live statistics for all nodes, full screen on a terminal and as lines otherwise
     Top(top::TopArgs),
-    /// Who leads
+    /// Show the leader, or transfer leadership
     #[command(subcommand)]
     Leader(cluster::LeaderCommand),
-    /// Make a node ready to be stopped: new calls go elsewhere, another node leads, what is in flight is answered
+    /// Prepare a node to be stopped: divert new calls, transfer leadership and finish calls in
+    /// flight
     Drain(drain::NodeArg),
-    /// Let a drained node take calls and lead again; a new start does so, too
+    /// Return a drained node to service; a restart does the same
     Undrain(drain::NodeArg),
-    /// Who is a member: list, add, promote, remove, replace
+    /// List, add, promote, remove and replace members
     #[command(subcommand)]
     Member(member::MemberCommand),
     /// Place, pay, show, list, cancel and void orders
     #[command(subcommand)]
     Order(order::OrderCommand),
-    /// Money that came, and what became of it
+    /// Show and list payments and their outcomes
     #[command(subcommand)]
     Payment(payment::PaymentCommand),
-    /// Put stamps on documents, and look at them
+    /// Put stamps on documents, look them up and verify them
     #[command(subcommand)]
     Stamp(stamp::StampCommand),
     /// Open and list series of serial numbers
     #[command(subcommand)]
     Series(series::SeriesCommand),
-    /// What is owed back: which payments have no stamps, and why; and that it was paid out
+    /// List the refunds due, and record that they were paid out
     #[command(subcommand)]
     Refund(refund::RefundCommand),
-    /// What happens to the ledger, as it happens: one JSON object a line, until Ctrl-C
+    /// Follow the ledger's events, one JSON object per line, until Ctrl-C
     Events(events::EventsArgs),
-    /// The record of every command and its outcome: export it, verify it
+    /// Export and verify the history of every command and its outcome
     #[command(subcommand)]
     Audit(audit::AuditCommand),
-    /// Hold a running cluster to its rules
+    /// Check the consistency of a running cluster
     #[command(subcommand)]
     Check(check::CheckCommand),
-    /// Notices of payment gateways: send those that were kept while nobody could take them
+    /// Replay payment gateway notifications that were saved during an outage
     #[command(subcommand)]
     Webhook(webhook::WebhookCommand),
-    /// The policy, the same on all nodes: what a void gives back, and until when
+    /// Show or change the cluster-wide void policy
     #[command(subcommand)]
     Settings(settings::SettingsCommand),
-    /// Check and show a node's configuration
+    /// Validate and print a node's configuration
     #[command(subcommand)]
     Config(configuration::ConfigCommand),
-    /// What the nodes' logs let through, while they run
+    /// Show or change the log level of running nodes
     #[command(subcommand)]
     LogLevel(log_level::LogLevelCommand),
-    /// For those who look for what is wrong
+    /// Collect diagnostics
     #[command(subcommand)]
     Debug(bundle::DebugCommand),
-    /// Files made of this program: completion, manual, alert rules, dashboards, units
+    /// Generate shell completions, manual pages, alert rules, dashboards and deployment files
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
-    /// Version, revision and features of this binary
+    /// Print the version, revision and features of this binary
     Version,
 }
 
-/// The whole program.
+/// Parses the command line, runs the command and returns its exit code.
 #[must_use]
 pub fn run() -> ExitCode {
-    // clap answers wrong usage itself, with exit code 2.
+    // clap reports usage errors itself, and exits with 2.
     let cli = Cli::parse();
     match dispatch(cli).and_then(|()| output::all_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            // With a full log volume the code is all that a supervisor gets.
-            let _untold = writeln!(std::io::stderr(), "{failure}");
+            // The write may fail if the log volume is full. A supervisor still gets the exit code.
+            let _unwritten = writeln!(std::io::stderr(), "{failure}");
             ExitCode::from(failure.code.number())
         }
     }
@@ -227,12 +245,12 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
     }
 }
 
-/// One thread is enough for a command.
+/// Runs a command on a single-threaded runtime, which is enough for a client.
 fn block_on(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| Failure::new(Code::Failed, format!("cannot start: {error}"), "look at the machine's limits"))?;
+        .map_err(|error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits"))?;
     runtime.block_on(command)
 }
 
@@ -243,12 +261,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commands_and_their_flags_fit_together() {
+    fn clap_definition_is_consistent() {
         Cli::command().debug_assert();
     }
 
     #[test]
-    fn the_help_tells_every_exit_code() {
+    fn help_lists_every_exit_code() {
         for code in Code::ALL {
             let is_told = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
             assert!(is_told, "{code:?}");

@@ -1,4 +1,4 @@
-//! `node`: reads the configuration, then lives until it is told to stop.
+//! `node`: loads the configuration, then runs a node until it is asked to stop.
 
 use std::num::NonZero;
 
@@ -14,10 +14,10 @@ use crate::operations::{node, telemetry};
 pub(super) struct NodeArgs {
     #[command(flatten)]
     config: ConfigArgs,
-    /// Join a cluster by this token, which `stampede member add` prints; of a node that has joined it is not asked
+    /// Join a cluster with this token from `stampede member add`; ignored once the node has joined
     #[arg(long, value_name = "TOKEN", env = "STAMPEDE_JOIN", hide_env_values = true)]
     join: Option<String>,
-    /// Stop when standard input closes: a parent process that dies takes the node with it
+    /// Stop when standard input closes, so that the node exits if its parent process dies
     #[arg(long)]
     exit_with_stdin: bool,
 }
@@ -25,10 +25,11 @@ pub(super) struct NodeArgs {
 pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let loaded = configuration::load(&args.config)?;
     let log = telemetry::start(&loaded.config.log);
-    let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "look at the machine's limits");
-    // Consensus, its peers and the operators have threads of their own: a rush of clients fills every queue of its runtime, and
-    // heartbeats that wait in one cost the leader its office.
-    // Half of the cores are enough for one Raft group: on two cores a second thread costs more wake-ups than it does work.
+    let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits");
+    // Consensus, peer and admin traffic get their own runtime. A surge of clients fills every queue
+    // of the client runtime, and heartbeats delayed there would make the leader step down. Half the
+    // cores are enough for one Raft group: on two cores, a second thread costs more in wake-ups
+    // than it contributes.
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
     let consensus = runtime((cores / 2).max(1), "consensus").map_err(cannot)?;
     let asked = usize::try_from(loaded.config.node.worker_threads).unwrap_or(0);
@@ -38,9 +39,9 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
         node::run(&loaded, &log, args.join.as_deref(), requests, clients.handle()).await
     });
     if let Err(Failure { code, message, next }) = &ended {
-        tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "this node cannot go on");
+        tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");
     }
-    // What hangs in a blocking call must not keep the process: what was acknowledged is on disk.
+    // A stuck blocking call must not keep the process alive. All acknowledged writes are on disk.
     clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
     consensus.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
     ended

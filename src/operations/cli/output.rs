@@ -1,6 +1,8 @@
-//! Data for standard output: tables for people, JSON and YAML for programs. Talk goes to standard error.
+//! Output formatting: tables for people, JSON and YAML for programs. Data goes to standard output,
+//! and messages to standard error.
 //!
-//! A value whose name ends with `_at_ms` is a time: Unix milliseconds for programs, a date for people.
+//! A key that ends in `_at_ms` is a timestamp: Unix milliseconds in JSON and YAML, a date in a
+//! table.
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::sync::OnceLock;
@@ -19,10 +21,10 @@ pub(super) enum Format {
     Yaml,
 }
 
-/// Named values, in the order in which they are shown.
+/// Named values in display order.
 pub(super) type Record = Vec<(&'static str, Value)>;
 
-/// One record: a line for each value, or one object.
+/// Prints one record, as a line for each value or as one object.
 pub(super) fn print_record(format: Format, record: Record) {
     if format != Format::Table {
         return print_value(format, &object(record));
@@ -33,7 +35,7 @@ pub(super) fn print_record(format: Format, record: Record) {
     }
 }
 
-/// A table with a header, or an array of objects. `columns` stand even if there is no row.
+/// Prints a table or an array of objects. A table has its header even if there are no rows.
 pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Record>) {
     match format {
         Format::Table => print_line(&table(columns, &records)),
@@ -41,11 +43,11 @@ pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Recor
     }
 }
 
-/// The same as [`print_records`], one of many looks: on a terminal it takes the place of the last; JSON has a line for each, YAML a
-/// document.
+/// Like [`print_records`], for one of many refreshes. On a terminal it replaces the previous one.
+/// JSON gets a line for each refresh, and YAML a document.
 ///
 /// # Errors
-/// Nobody reads any more.
+/// Fails if standard output is closed or cannot be written.
 pub(super) fn print_look(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
     let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
     let text = match format {
@@ -56,7 +58,7 @@ pub(super) fn print_look(format: Format, columns: &[&str], records: Vec<Record>)
     write(&text)
 }
 
-/// How far apart looks are, of a flag.
+/// Parses a refresh interval.
 pub(super) fn parse_every(text: &str) -> Result<Duration, String> {
     let every = humantime::parse_duration(text).map_err(|error| error.to_string())?;
     if (LOOK_EVERY_MIN..=LOOK_EVERY_MAX).contains(&every) {
@@ -72,7 +74,7 @@ fn table(columns: &[&str], records: &[Record]) -> String {
     table.trim_fmt()
 }
 
-/// Without a header.
+/// Builds a table without a header.
 pub(super) fn rows(records: &[Record]) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
@@ -90,7 +92,7 @@ fn object(record: Record) -> Value {
     Value::Object(record.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>())
 }
 
-/// How a name ends whose value is a time.
+/// Suffix of keys whose value is a timestamp.
 const TIME: &str = "_at_ms";
 
 pub(super) fn header(name: &str) -> &str {
@@ -107,7 +109,7 @@ fn cell(name: &str, value: &Value) -> String {
     }
 }
 
-/// RFC 3339, UTC, to the second; none behind the year 9999.
+/// Formats a time as RFC 3339 in UTC, to the second. Returns `None` after the year 9999.
 pub(super) fn date(unix_ms: u64) -> Option<String> {
     const YEAR_10000_MS: u64 = 253_402_300_800_000;
     let time = SystemTime::UNIX_EPOCH + Duration::from_millis(unix_ms);
@@ -122,26 +124,26 @@ fn print_value(format: Format, value: &Value) {
 }
 
 pub(super) fn yaml(value: &Value) -> String {
-    yaml_serde::to_string(value).expect("YAML can say what JSON can")
+    yaml_serde::to_string(value).expect("every JSON value is representable in YAML")
 }
 
 pub(super) fn print_line(line: &str) {
     print(&format!("{line}\n"));
 }
 
-/// A reader that has gone (`| head`) is no error of ours: what it wanted, it has.
+/// Prints text. A closed pipe (`| head`) is not an error: the reader has all that it wanted.
 pub(super) fn print(text: &str) {
     let _ = write(text);
 }
 
 /// # Errors
-/// Nobody reads any more.
+/// Fails if standard output is closed or cannot be written.
 pub(super) fn write_line(line: &str) -> io::Result<()> {
     write(&format!("{line}\n"))
 }
 
 /// # Errors
-/// Nobody reads any more.
+/// Fails if standard output is closed or cannot be written.
 pub(super) fn write(text: &str) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).inspect_err(|error| {
@@ -151,29 +153,29 @@ pub(super) fn write(text: &str) -> io::Result<()> {
     })
 }
 
-/// Why standard output did not take everything, though it was not closed: a full disk.
+/// First error on standard output other than a closed pipe, such as a full disk.
 static UNWRITTEN: OnceLock<String> = OnceLock::new();
 
 /// # Errors
-/// What was printed so far is not all there.
+/// Fails if some earlier output could not be written.
 pub(super) fn all_written() -> Result<(), Failure> {
     let Some(error) = UNWRITTEN.get() else { return Ok(()) };
     let message = format!("cannot write to standard output: {error}");
-    Err(Failure::new(Code::Failed, message, "write it to where there is room; what the command did is done"))
+    Err(Failure::new(Code::Failed, message, "send the output to a disk with free space; the command itself took effect"))
 }
 
-/// The line that somebody at the terminal answers with; none if nobody is there.
+/// Prompts on the terminal and returns the reply, or `None` if there is no terminal.
 pub(super) fn ask(question: &str) -> Option<String> {
     io::stdin().is_terminal().then(|| {
         eprintln!("{question}");
         let mut line = String::new();
-        // What cannot be read is no answer.
+        // A read error counts as an empty reply.
         let _ = io::stdin().lock().read_line(&mut line);
         line.trim().to_owned()
     })
 }
 
-/// An amount for people: Rp1,234,567.
+/// Formats an amount for people, as in Rp1,234,567.
 pub(super) fn rupiah(idr: i64) -> String {
     format!("Rp{}", indicatif::HumanCount(u64::try_from(idr).unwrap_or(0)))
 }
@@ -185,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn yaml_says_what_json_says() {
+    fn yaml_matches_json() {
         let told = json!([{ "node": 1, "leader": null, "version": "0.10", "codes": ["A1", "null"], "is_new": true }]);
         let yaml = yaml_serde::to_string(&told).unwrap();
         assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), told, "{yaml}");
@@ -193,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn looks_are_neither_closer_nor_farther_apart_than_is_of_use() {
+    fn refresh_interval_is_bounded() {
         assert_eq!(parse_every("2s"), Ok(Duration::from_secs(2)));
         for out in ["99ms", "0s", "61m"] {
             assert_eq!(parse_every(out).unwrap_err(), "must be 100ms to 1h");
@@ -202,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_tells_times_as_dates_and_everything_else_as_it_is() {
+    fn table_shows_timestamps_as_dates() {
         assert_eq!(
             (header("due_at_ms"), cell("due_at_ms", &json!(1_725_260_400_999_u64))),
             ("due_at", "2024-09-02T07:00:00Z".to_owned())
@@ -214,6 +216,6 @@ mod tests {
         );
         let (last, behind) = (253_402_300_799_999_u64, 253_402_300_800_000_u64);
         assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");
-        assert_eq!(cell("expires_at_ms", &json!(behind)), behind.to_string(), "no date has room for it");
+        assert_eq!(cell("expires_at_ms", &json!(behind)), behind.to_string(), "too large for a date");
     }
 }

@@ -1,4 +1,5 @@
-//! Lists that may be as long as the ledger: each page is printed when it comes, and no list is held whole, here or at a node.
+//! Streaming output of paged lists. A list may be as long as the ledger, so each page is printed as
+//! it arrives, and neither the client nor the node holds the whole list in memory.
 
 use std::io;
 
@@ -8,30 +9,31 @@ use super::exit::Failure;
 use super::output::{self, Format, Record};
 use crate::limits::PAGE_SIZE_MAX;
 
-/// What a node answers with.
+/// One page of a list.
 pub(super) struct Page {
     pub(super) records: Vec<Record>,
-    /// Empty: this was the last.
+    /// Empty on the last page.
     pub(super) next_page_token: String,
 }
 
-/// How a list ended that was read to its end, or to its limit.
+/// Summary of a list that was printed to its end or its limit.
 pub(super) struct Printed {
     pub(super) records: usize,
-    /// More would have been printed without a limit.
+    /// Whether the limit left out further records.
     pub(super) are_more: bool,
 }
 
-/// Records of a page: one more than may be printed, which says whether there are more.
+/// Returns the page size to request: one more than the limit, to detect whether there are more.
 pub(super) fn page_size(limit: Option<u32>) -> u32 {
     limit.map_or(PAGE_SIZE_MAX, |limit| limit.saturating_add(1).min(PAGE_SIZE_MAX))
 }
 
-/// Prints what `page` brings for the token of each page, at most `limit` records. None: nobody reads on (`| head`), which is no
-/// error.
+/// Fetches each page with `page` and prints at most `limit` records. Returns `None` if the reader
+/// closed the pipe (`| head`), which is not an error.
 ///
 /// # Errors
-/// A page did not come. What was printed as JSON is then no whole value, so that nobody takes it for the whole list.
+/// Fails if a page cannot be fetched. JSON output is then left unterminated, so that it cannot be
+/// mistaken for the whole list.
 pub(super) async fn print(
     format: Format,
     columns: &[&str],
@@ -66,12 +68,13 @@ async fn print_to(
     }
 }
 
-/// The text of a list, piece by piece: the same as if it were printed at once, but for columns that become wider on the way.
+/// Renders a list page by page. The text is the same as if it were rendered at once, except that
+/// table columns may widen on later pages.
 struct Lines<'a> {
     format: Format,
     columns: &'a [&'a str],
     printed: usize,
-    /// Of the widest cell of each column so far.
+    /// Width of the widest cell so far in each column.
     widths: Vec<u16>,
 }
 
@@ -85,7 +88,7 @@ impl<'a> Lines<'a> {
         self.printed += records.len();
         match self.format {
             Format::Json => json(records, is_first, is_last),
-            // A filter may pass over whole pages. A list without a record has its header, or says that it is empty.
+            // A filter may leave pages empty. An empty list still prints its header or `[]`.
             _ if is_empty && !(is_first && is_last) => String::new(),
             Format::Yaml => output::yaml(&output::array(records)),
             Format::Table => self.table(&records, is_first),
@@ -111,20 +114,20 @@ impl<'a> Lines<'a> {
         if self.printed == 0 {
             return failure;
         }
-        let message = format!("{}; the list broke off behind {} lines", failure.message, self.printed);
-        let next =
-            "the same command again begins anew; read a long list from a file (`> FILE`): a node keeps it for a minute only";
+        let message = format!("{}; the list was interrupted after {} records", failure.message, self.printed);
+        let next = "run the command again to start over; redirect a long list to a file (`> FILE`), as a node keeps an idle \
+                    list for only a minute";
         Failure::new(failure.code, message, next)
     }
 }
 
-/// A part of one array.
+/// Renders one page as part of a single JSON array.
 fn json(records: Vec<Record>, is_first: bool, is_last: bool) -> String {
     let page = format!("{:#}", output::array(records));
     if is_first && is_last {
         return format!("{page}\n");
     }
-    // Of no record there is nothing between the brackets.
+    // An empty page has nothing between the brackets.
     let inner = page.strip_prefix("[\n").and_then(|page| page.strip_suffix("\n]")).unwrap_or_default();
     let begin = match (inner.is_empty(), is_first) {
         (true, _) => "",
@@ -150,7 +153,7 @@ mod tests {
         vec![("order_id", json!(id)), ("placed_at_ms", json!(1_725_260_400_000_u64))]
     }
 
-    /// The whole text of these pages.
+    /// Renders these pages as one text.
     fn text(format: Format, pages: &[&[&str]]) -> String {
         let mut lines = Lines::new(format, &COLUMNS);
         let of =
@@ -159,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_make_one_json_array_one_yaml_list_and_one_table() {
+    fn pages_render_as_one_document() {
         let whole = &[&["a", "b", "c"][..]];
         let splits: [&[&[&str]]; 4] =
             [&[&["a"], &["b", "c"]], &[&[], &["a", "b"], &[], &["c"]], &[&["a", "b", "c"], &[]], &[&[], &["a", "b", "c"]]];
@@ -176,14 +179,14 @@ mod tests {
     }
 
     #[test]
-    fn the_columns_of_a_later_page_stand_below_those_of_the_first() {
+    fn later_pages_align_with_the_first() {
         let text = text(Format::Table, &[&["a-long-one"], &["b"]]);
         let at: Vec<_> = text.lines().map(|line| line.find("placed_at").or(line.find("2024"))).collect();
         assert!(at.len() == 3 && at.iter().all(|column| *column == at[0]), "{text}");
     }
 
-    /// Of pages without an end, of one record each: how many were asked for, and how it ended. The one numbered `breaks_at` does
-    /// not come; after `read` lines nobody reads any more.
+    /// Prints an endless list with one record per page, and returns the number of pages requested
+    /// and the result. Page `breaks_at` fails, and the pipe closes after `read` lines.
     async fn printed(limit: Option<u32>, breaks_at: usize, read: usize) -> (usize, Result<Option<(usize, bool)>, Failure>) {
         let (asked, written) = (Cell::new(0), RefCell::new(String::new()));
         let page = async |token: String| {
@@ -192,11 +195,11 @@ mod tests {
             assert_eq!(
                 lines,
                 if asked.get() == 0 { 0 } else { asked.get() + 1 },
-                "each is printed before the next is asked for"
+                "each page is printed before the next is requested"
             );
             asked.set(asked.get() + 1);
             if asked.get() == breaks_at {
-                return Err(Failure::new(Code::Unreachable, "the node is gone", "ask another"));
+                return Err(Failure::new(Code::Unreachable, "the node is gone", "use another node"));
             }
             Ok(Page { records: vec![record("a")], next_page_token: asked.get().to_string() })
         };
@@ -209,20 +212,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_limit_ends_a_list_when_it_is_known_that_there_is_more() {
+    async fn limit_stops_once_more_records_are_known() {
         assert_eq!(printed(Some(2), 9, 99).await, (3, Ok(Some((2, true)))));
         assert_eq!((page_size(Some(2)), page_size(Some(u32::MAX)), page_size(None)), (3, PAGE_SIZE_MAX, PAGE_SIZE_MAX));
     }
 
     #[tokio::test]
-    async fn a_reader_that_has_gone_ends_a_list_and_is_no_error() {
+    async fn closed_pipe_ends_list_without_error() {
         assert_eq!(printed(None, 9, 2).await, (2, Ok(None)));
     }
 
     #[tokio::test]
-    async fn a_list_that_breaks_off_says_so_and_how_far_it_came() {
+    async fn interrupted_list_reports_its_progress() {
         let (_, broken) = printed(None, 3, 99).await;
-        assert_eq!(broken.unwrap_err().message, "the node is gone; the list broke off behind 2 lines");
+        assert_eq!(broken.unwrap_err().message, "the node is gone; the list was interrupted after 2 records");
         assert_eq!(printed(None, 1, 99).await.1.unwrap_err().message, "the node is gone", "nothing was printed");
     }
 }

@@ -1,4 +1,4 @@
-//! `version`.
+//! `version`: prints the version, revision, build profile and features.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! An auditor's day: the record outlives the log, the leader and the replica that it was begun with.
+//! Audit export and verification across log purges, leader changes and replicas.
 
 use std::fs;
 
@@ -15,7 +15,7 @@ fn head(cluster: &Cluster, node: u64) -> Value {
 }
 
 #[test]
-fn the_audit_record_is_exported_resumed_at_another_node_and_verified_from_the_file_alone() {
+fn export_resumes_at_another_node_and_verifies_offline() {
     let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("audit.jsonl");
@@ -26,16 +26,16 @@ fn the_audit_record_is_exported_resumed_at_another_node_and_verified_from_the_fi
     };
     cluster.kill(lagging);
     place_orders(cluster.client_address(leader), 300);
-    until("the log no longer reaches back", || cluster.figure(leader, PURGED).is_some_and(|purged| purged >= 100));
+    until("the log is purged", || cluster.figure(leader, PURGED).is_some_and(|purged| purged >= 100));
     let first = cluster.stampede_at(leader, &["audit", "export", file, "-o", "json"]);
     assert!(first.status.success(), "{}", String::from_utf8_lossy(&first.stderr));
     let noted = serde_json::from_slice::<Value>(&first.stdout).unwrap()["audit_head"].clone();
 
-    // What the other node missed came to it in a snapshot, and the leader goes.
+    // The lagging node catches up from a snapshot, and then the leader dies.
     cluster.start(lagging);
-    until("all hold the same", || cluster.same_digest());
+    until("all digests match", || cluster.same_digest());
     cluster.kill(leader);
-    until("another leads", || cluster.leader().is_some());
+    until("a new leader is elected", || cluster.leader().is_some());
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
     let resumed = cluster.stampede_at(lagging, &["audit", "export", file, "-o", "json"]);
@@ -51,7 +51,8 @@ fn the_audit_record_is_exported_resumed_at_another_node_and_verified_from_the_fi
         assert!(checked.status.success(), "node {node}: {}", String::from_utf8_lossy(&checked.stderr));
     }
 
-    // A cluster that ends where the file's last record would stand, or before, is another one, however little it says.
+    // A cluster whose log ends at or before the file's last record has a different history, even
+    // though it sends no record that contradicts the file.
     let other = Cluster::running();
     let ahead = dir.path().join("ahead.jsonl");
     let applied: u64 = other.figure(1, "stampede_raft_applied_index").unwrap();
@@ -63,7 +64,7 @@ fn the_audit_record_is_exported_resumed_at_another_node_and_verified_from_the_fi
         assert_eq!(foreign.status.code(), Some(12), "{}", String::from_utf8_lossy(&foreign.stderr));
     }
 
-    // One stamp more than was paid for, in a file that is whole otherwise.
+    // Forge one more stamp than was paid for in an otherwise intact file.
     let lines = fs::read_to_string(file).unwrap();
     fs::write(file, lines.replace("\"stamps\":2", "\"stamps\":3")).unwrap();
     let forged = cluster.stampede(&verify);

@@ -1,4 +1,4 @@
-//! A clerk's day at the command line: money is noted once, nothing is voided unasked, and long lists come as they are read.
+//! Bookkeeping commands: idempotent manual payments, confirmation of voids, and streamed lists.
 
 use std::process::{Command, Output};
 
@@ -22,7 +22,7 @@ fn payments(cluster: &Cluster) -> usize {
 }
 
 #[test]
-fn a_payment_that_is_noted_again_by_hand_is_one_payment() {
+fn repeated_manual_payment_counts_once() {
     let cluster = Cluster::running();
     let order = place(&cluster);
     let by_hand = ["order", "pay", &order, "--gateway", "manual"];
@@ -32,12 +32,13 @@ fn a_payment_that_is_noted_again_by_hand_is_one_payment() {
         let again = cluster.json(None, &[&by_hand, more].concat());
         assert_eq!((&again["codes"], &again["replayed"]), (&first["codes"], &json!(true)));
     }
-    // One that its gateway has told of is not paid a second time by a slip; money that came twice has an id of its own.
+    // A manual payment cannot accidentally duplicate one that a gateway reported. Money that was
+    // really received twice needs its own id.
     let order = place(&cluster);
     let from_gateway = ["order", "pay", &order, "--gateway", "midtrans", "--payment-id"];
     cluster.json(None, &[&from_gateway[..], &["p-1"]].concat());
     let slip = cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]);
-    assert!(slip.status.code() == Some(5) && told(&slip).contains("paid already, by midtrans/p-1"), "{}", told(&slip));
+    assert!(slip.status.code() == Some(5) && told(&slip).contains("already paid by midtrans/p-1"), "{}", told(&slip));
     for unnamed in [&[][..], &["--gateway", "midtrans"], &["--payment-id", "p-1"]] {
         let unnamed = cluster.stampede(&[&["order", "pay", &order], unnamed].concat());
         assert!(unnamed.status.code() == Some(2) && told(&unnamed).contains("--gateway manual"), "{}", told(&unnamed));
@@ -55,8 +56,8 @@ fn a_payment_that_is_noted_again_by_hand_is_one_payment() {
 
     let due = cluster.stampede(&["refund", "list"]);
     let table = String::from_utf8_lossy(&due.stdout).into_owned();
-    assert!(table.contains("the order was paid already"), "{table}");
-    assert!(told(&due).contains("payments owed back: 1, together Rp10,000"), "{}", told(&due));
+    assert!(table.contains("the order was already paid"), "{table}");
+    assert!(told(&due).contains("refunds due: 1, total Rp10,000"), "{}", told(&due));
     let settle = ["refund", "settle", "midtrans/p-2", "--amount-idr", "10000", "--reference", "t-1"];
     cluster.json(None, &settle);
     let settled = cluster.json(None, &["payment", "get", "midtrans/p-2"]);
@@ -64,7 +65,7 @@ fn a_payment_that_is_noted_again_by_hand_is_one_payment() {
 }
 
 #[test]
-fn an_order_is_not_voided_before_somebody_has_heard_what_is_lost_and_agreed() {
+fn void_shows_the_loss_and_needs_confirmation() {
     let cluster = Cluster::running();
     let order = place(&cluster);
     let not_paid = cluster.stampede(&["order", "void", &order, "--yes"]);
@@ -78,16 +79,16 @@ fn an_order_is_not_voided_before_somebody_has_heard_what_is_lost_and_agreed() {
     }
     let planned = cluster.json(None, &[&void[..], &["--dry-run"]].concat());
     assert_eq!((&planned["refund_idr"], &planned["kept_idr"]), (&json!(7_500), &json!(2_500)));
-    assert_eq!(cluster.json(None, &["order", "get", &order])["state"], "issued", "until now nothing was changed");
+    assert_eq!(cluster.json(None, &["order", "get", &order])["state"], "issued", "nothing has changed yet");
 
     let agreed = [&void[..], &["--yes"]].concat();
     assert_eq!(cluster.json(None, &agreed)["refund_idr"], planned["refund_idr"]);
-    // Of what is void already nothing more is lost: there is nothing to ask.
+    // An order that is already void needs no confirmation.
     let again = cluster.json(None, &void);
     assert_eq!((&again["refund_idr"], &again["replayed"]), (&planned["refund_idr"], &json!(true)));
 }
 
-/// More than a page, and more than a pipe holds.
+/// More than fits in a page or a pipe buffer.
 const ORDERS: usize = 2_500;
 
 fn place_many(cluster: &Cluster) {
@@ -109,7 +110,7 @@ fn place_many(cluster: &Cluster) {
 }
 
 #[test]
-fn a_long_list_is_whole_in_every_form_and_ends_quietly_when_nobody_reads_on() {
+fn long_list_is_complete_and_tolerates_a_closed_pipe() {
     let cluster = Cluster::running();
     place_many(&cluster);
     assert_eq!(cluster.json(None, &["order", "list"]).as_array().unwrap().len(), ORDERS);
@@ -138,7 +139,7 @@ fn a_long_list_is_whole_in_every_form_and_ends_quietly_when_nobody_reads_on() {
 }
 
 #[test]
-fn events_go_on_in_their_own_history_alone() {
+fn events_resume_only_in_the_same_history() {
     let cluster = Cluster::running();
     place(&cluster);
     place(&cluster);
@@ -151,8 +152,8 @@ fn events_go_on_in_their_own_history_alone() {
     let from = |next: &str| cluster.stampede(&["events", "--limit", "1", "--from", next]);
     assert_eq!(next_of(&from(&all[1])), all[2..]);
     let (short, record) = all[1].rsplit_once('.').unwrap();
-    assert_eq!(next_of(&from(short)), all[2..], "whose history it is may be left out");
-    // What a cluster of another history, or one that was restored since, has at this place.
+    assert_eq!(next_of(&from(short)), all[2..], "the hash is optional");
+    // Use the hash that another cluster, or a restored one, would have at this position.
     let elsewhere = from(&all[1].replace(record, all[0].rsplit_once('.').unwrap().1));
     assert!(elsewhere.status.code() == Some(12) && told(&elsewhere).contains("another history"), "{}", told(&elsewhere));
 }

@@ -1,9 +1,9 @@
-//! The commands of an operator and of a buyer, on three nodes.
+//! Operator and buyer commands against a three-node cluster.
 
 use crate::harness::{Cluster, until};
 
 #[test]
-fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader() {
+fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     let mut cluster = Cluster::running();
     let placed = cluster.json(Some(1), &["order", "place", "--series", "CPN", "--quantity", "2", "--account", "buyer-1"]);
     let order = placed["order_id"].as_str().unwrap();
@@ -11,7 +11,7 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
     assert_eq!(paid["outcome"], "applied");
     assert_eq!(paid["first_number"], 0);
     let issued = |node| cluster.figure(node, "stampede_issue_latency_seconds_count");
-    assert_eq!((issued(1), issued(2)), (Some(0), Some(1)), "by the node that was asked");
+    assert_eq!((issued(1), issued(2)), (Some(0), Some(1)), "counted by the node that served the call");
     let synced = cluster.figure(2, "stampede_raft_log_sync_duration_seconds_count");
     assert!(synced.is_some_and(|count| count > 0), "{synced:?}");
     let code = paid["codes"][0].as_str().unwrap().to_owned();
@@ -21,14 +21,14 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
 
     let leader = cluster.until_leader();
     cluster.kill(leader);
-    until("another leads", || cluster.leader().is_some());
-    assert_eq!(cluster.json(None, &["order", "get", order])["codes"], paid["codes"], "what was acknowledged is there");
+    until("a new leader is elected", || cluster.leader().is_some());
+    assert_eq!(cluster.json(None, &["order", "get", order])["codes"], paid["codes"], "acknowledged writes survive");
     let again = cluster.json(None, &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
-    assert_eq!((&again["replayed"], &again["codes"]), (&true.into(), &paid["codes"]), "the same notice has the same answer");
+    assert_eq!((&again["replayed"], &again["codes"]), (&true.into(), &paid["codes"]), "a repeat gets the same response");
     let next = cluster.json(None, &["order", "place", "--series", "CPN"]);
     let paid_next = cluster.json(None, &["order", "pay", next["order_id"].as_str().unwrap(), "--gateway", "manual"]);
-    assert_eq!(paid_next["first_number"], 2, "no number is given twice or left out");
-    assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more loss would stop it");
+    assert_eq!(paid_next["first_number"], 2, "no duplicates and no gaps");
+    assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more failure would stop the cluster");
 
     let verified = cluster.json(None, &["stamp", "verify", &code]);
     assert_eq!((&verified["status"], &verified["order_id"]), (&"issued".into(), &order.into()));
@@ -38,10 +38,10 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
         let forged = cluster.stampede(&["stamp", command, "CPN0000000000000000000"]);
         assert_eq!(forged.status.code(), Some(exit_code), "{command}");
     }
-    assert_eq!(cluster.stampede(&["check", "hash"]).status.code(), Some(10), "one is not compared");
+    assert_eq!(cluster.stampede(&["check", "hash"]).status.code(), Some(10), "one node is down");
 
     cluster.start(leader);
-    until("all hold the same", || cluster.same_digest());
+    until("all digests match", || cluster.same_digest());
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(0));
     let compared = cluster.json(None, &["check", "hash"]);
     let digests: Vec<_> = compared.as_array().unwrap().iter().map(|node| node["digest"].as_str().unwrap()).collect();
@@ -49,7 +49,7 @@ fn an_order_is_placed_paid_and_read_on_different_nodes_and_outlives_the_leader()
 }
 
 #[test]
-fn without_a_majority_a_write_ends_within_its_time_and_says_that_nothing_was_done() {
+fn write_without_quorum_times_out_with_no_effect() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
     let survivor = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
@@ -57,9 +57,9 @@ fn without_a_majority_a_write_ends_within_its_time_and_says_that_nothing_was_don
         cluster.kill(node);
     }
     let address = cluster.client_address(survivor);
-    // A connection that breaks under the first one leaves its outcome unknown.
+    // Retry, because a connection that breaks during the first write leaves its outcome unknown.
     let mut told = String::new();
-    until("it is told that nothing was done", || {
+    until("the write times out with no effect", || {
         let placed = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s", "--server", &address]);
         told = String::from_utf8_lossy(&placed.stderr).into_owned();
         placed.status.code() == Some(8)
@@ -68,7 +68,7 @@ fn without_a_majority_a_write_ends_within_its_time_and_says_that_nothing_was_don
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(10));
 }
 
-/// Kills all but one, and waits until that one says everywhere that there is no leader.
+/// Kills all other nodes, and checks that the survivor reports no leader on every interface.
 fn is_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
     for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
         cluster.kill(node);
@@ -79,22 +79,22 @@ fn is_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
     assert!(told.contains("[-]leader failed") && others_pass, "{told}");
     let (_, page) = cluster.http(survivor, "/metrics").unwrap();
     assert!(page.contains("\nstampede_raft_has_leader 0\n"), "{page}");
-    until("gRPC health says so", || !cluster.is_serving(survivor));
+    until("gRPC health reports not serving", || !cluster.is_serving(survivor));
     let status = cluster.stampede_at(survivor, &["status"]);
     let told = String::from_utf8_lossy(&status.stderr);
-    assert!(status.status.code() == Some(10) && told.contains("no node hears a leader"), "{told}");
+    assert!(status.status.code() == Some(10) && told.contains("no node is in contact with a leader"), "{told}");
     assert!(!cluster.stampede_at(survivor, &["leader", "show", "--timeout", "1s"]).status.success());
 }
 
 #[test]
-fn a_node_without_a_majority_is_not_ready_whether_it_led_or_followed() {
+fn leader_or_follower_without_quorum_is_not_ready() {
     let mut cluster = Cluster::running();
     for survivor_leads in [false, true] {
         let leader = cluster.until_leader();
         let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
         let survivor = if survivor_leads { leader } else { follower };
         until("it is ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200));
-        until("gRPC health says so", || cluster.is_serving(survivor));
+        until("gRPC health reports serving", || cluster.is_serving(survivor));
         is_not_ready_alone(&mut cluster, survivor);
         for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
             cluster.start(node);
@@ -110,7 +110,7 @@ fn paid_state() -> serde_json::Value {
 }
 
 #[test]
-fn what_the_ledger_refuses_has_its_exit_code_and_says_what_to_try() {
+fn refusals_have_exit_codes_and_next_steps() {
     let cluster = Cluster::running();
     let unknown = "01932f5e-7c00-7000-8000-000000000001";
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "1"]);
@@ -139,7 +139,7 @@ fn what_the_ledger_refuses_has_its_exit_code_and_says_what_to_try() {
 const SHA256SUM: &str = "5191ad02e92157a1fb7c04497fd102c18708d0efbe5e9321941d41530448eb6f";
 
 #[test]
-fn a_stamp_is_applied_an_order_voided_and_its_refund_settled_from_the_command_line() {
+fn stamps_voids_and_settles_a_refund() {
     let cluster = Cluster::running();
     let buy = |stamps: &str| {
         let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", stamps]);
@@ -159,7 +159,7 @@ fn a_stamp_is_applied_an_order_voided_and_its_refund_settled_from_the_command_li
     assert_eq!((&verified["status"], &verified["document_matches"]), (&"stamped".into(), &true.into()));
     let other = cluster.stampede(&["stamp", "verify", code, "--sha256", &"00".repeat(32)]);
     assert_eq!(other.status.code(), Some(12), "it is on another document");
-    assert_eq!(cluster.stampede(&["order", "void", &order, "--yes"]).status.code(), Some(1), "a stamp of it is used");
+    assert_eq!(cluster.stampede(&["order", "void", &order, "--yes"]).status.code(), Some(1), "one of its stamps is used");
 
     cluster.json(None, &["settings", "set", "--void-refund-percent", "60"]);
     let policy = cluster.json(None, &["settings", "get"]);

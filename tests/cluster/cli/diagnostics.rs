@@ -1,4 +1,4 @@
-//! What an operator sees of a running cluster, and of its nodes from within.
+//! Diagnostics of a running cluster: logs, `health`, `status`, `top` and `debug bundle`.
 
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -10,12 +10,12 @@ use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
 use crate::membership::under_load;
 
-/// Who leads stays in office, however busy the machine is: what is looked at here is not elections.
+/// Starts a cluster with long election timeouts, so that the leader is stable on a busy machine.
 fn steady() -> Cluster {
     Cluster::running_with(&["raft.heartbeat=100ms", "raft.election_timeout_min=2s", "raft.election_timeout_max=4s"])
 }
 
-/// Lines of a node's log with this event.
+/// Returns the lines of a node's log that have this event.
 fn lines(cluster: &Cluster, node: u64, event: &str) -> Vec<Value> {
     let log = cluster.log(node);
     let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
@@ -37,14 +37,14 @@ fn followers(cluster: &Cluster) -> (u64, Vec<u64>) {
 }
 
 #[test]
-fn a_peer_that_is_away_is_one_line_when_it_goes_and_one_when_it_is_back() {
+fn peer_outage_logs_one_line_at_start_and_end() {
     let mut cluster = steady();
     let (leader, others) = followers(&cluster);
     let gone = others[0];
     let before = cluster.log(leader).lines().count();
     cluster.kill(gone);
-    until("the leader tells of it", || !lines(&cluster, leader, "peer_gone").is_empty());
-    // Many messages that do not arrive later it is still one line.
+    until("the leader logs the outage", || !lines(&cluster, leader, "peer_gone").is_empty());
+    // Many more failed messages must not add lines.
     for _ in 0..20 {
         cluster.json(None, &["order", "place", "--series", "CPN"]);
     }
@@ -53,19 +53,19 @@ fn a_peer_that_is_away_is_one_line_when_it_goes_and_one_when_it_is_back() {
     let written = cluster.log(leader).lines().count() - before;
     assert!(written < 20, "a dead peer fills the log: {written} lines\n{}", cluster.log(leader));
     cluster.start(gone);
-    until("it tells that it is back", || !lines(&cluster, leader, "peer_back").is_empty());
+    until("the leader logs the recovery", || !lines(&cluster, leader, "peer_back").is_empty());
     let back = lines(&cluster, leader, "peer_back");
     assert_eq!(back.iter().map(|line| line["peer"].as_u64()).collect::<Vec<_>>(), [Some(gone)]);
 }
 
 #[test]
-fn every_line_of_the_log_is_json_with_a_time_and_an_event() {
+fn log_lines_are_json_with_timestamp_and_event() {
     let mut cluster = Cluster::running();
     let (leader, _) = followers(&cluster);
     cluster.kill(leader);
-    until("another leads", || cluster.leader().is_some());
+    until("a new leader is elected", || cluster.leader().is_some());
     cluster.start(leader);
-    until("all hold the same", || cluster.same_digest());
+    until("all digests match", || cluster.same_digest());
     for node in cluster.nodes() {
         for line in cluster.log(node).lines() {
             let value: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
@@ -78,20 +78,20 @@ fn every_line_of_the_log_is_json_with_a_time_and_an_event() {
 }
 
 #[test]
-fn the_log_level_changes_while_nodes_run_and_goes_back_by_itself() {
+fn log_level_override_applies_and_expires() {
     let cluster = steady();
     let debug_lines = |node| cluster.log(node).lines().filter(|line| line.contains("\"level\":\"DEBUG\"")).count();
     assert_eq!(debug_lines(1), 0);
     let set = cluster.json(None, &["log-level", "set", "info,openraft=debug", "--for", "1h"]);
     assert_eq!(set.as_array().map(Vec::len), Some(3), "all nodes at once");
-    until("openraft is heard", || debug_lines(1) > 0 && debug_lines(2) > 0);
+    until("openraft logs at debug level", || debug_lines(1) > 0 && debug_lines(2) > 0);
     let shown = cluster.json(None, &["log-level", "show"]);
     assert_eq!((&shown[0]["filter"], &shown[0]["configured"]), (&"info,openraft=debug".into(), &"info".into()));
     assert!(shown[0]["back_in"].as_str().is_some_and(|left| left.contains("59m") || left == "1h"), "{shown}");
 
     cluster.json(None, &["log-level", "set", "warn", "--for", "1s"]);
-    until("it is as configured again", || cluster.json(None, &["log-level", "show"])[0]["back_in"].is_null());
-    until("it has said so", || lines(&cluster, 1, "log_level").len() >= 3);
+    until("the override expires", || cluster.json(None, &["log-level", "show"])[0]["back_in"].is_null());
+    until("the node logs the expiry", || lines(&cluster, 1, "log_level").len() >= 3);
     let filters: Vec<Value> = lines(&cluster, 1, "log_level").iter().map(|line| line["filter"].clone()).collect();
     assert_eq!(filters, ["info,openraft=debug", "warn", "info"]);
     cluster.json(None, &["log-level", "set", "debug"]);
@@ -105,7 +105,7 @@ fn the_log_level_changes_while_nodes_run_and_goes_back_by_itself() {
 }
 
 #[test]
-fn health_waits_until_the_cluster_is_healthy_and_says_what_is_wrong_when_it_does_not_become_so() {
+fn health_waits_for_recovery_or_reports_the_problem() {
     let mut cluster = steady();
     let mut verdict = Value::Null;
     until("it is healthy", || {
@@ -132,7 +132,7 @@ fn health_waits_until_the_cluster_is_healthy_and_says_what_is_wrong_when_it_does
 }
 
 #[test]
-fn status_is_watched_look_by_look_and_told_in_yaml_as_in_json() {
+fn status_supports_watch_and_yaml() {
     let cluster = steady();
     let yaml = cluster.stampede(&["status", "-o", "yaml"]);
     let nodes: Value = yaml_serde::from_slice(&yaml.stdout).unwrap();
@@ -153,7 +153,7 @@ fn status_is_watched_look_by_look_and_told_in_yaml_as_in_json() {
         let look: Value = serde_json::from_str(&look).unwrap();
         assert_eq!(look.as_array().map(Vec::len), Some(3));
     }
-    // Whoever looks has gone: so does it.
+    // The command exits when its reader closes the pipe.
     drop(looks);
     let mut ended = None;
     until("the watch ends", || {
@@ -164,7 +164,7 @@ fn status_is_watched_look_by_look_and_told_in_yaml_as_in_json() {
 }
 
 #[test]
-fn top_without_a_terminal_prints_a_line_for_each_node_and_look() {
+fn top_without_terminal_prints_a_line_per_node_and_refresh() {
     let mut cluster = steady();
     let (_, others) = followers(&cluster);
     cluster.kill(others[0]);
@@ -180,7 +180,7 @@ fn top_without_a_terminal_prints_a_line_for_each_node_and_look() {
     assert!(leader["commands_per_second"].is_number() && leader["cluster_orders_per_second"].is_number(), "{look}");
 }
 
-/// What a bundle unpacks to, without the name of its folder.
+/// Returns a bundle's files, by their paths without the top-level folder.
 fn unpacked(path: &std::path::Path) -> BTreeMap<String, String> {
     let file = flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap());
     let mut files = BTreeMap::new();
@@ -203,7 +203,7 @@ fn bundle(cluster: &Cluster, folder: &std::path::Path, more: &[&str]) -> (Value,
 }
 
 #[test]
-fn a_debug_bundle_has_every_node_that_answers_and_neither_a_secret_nor_a_place() {
+fn bundle_covers_reachable_nodes_and_is_redacted() {
     let mut cluster = steady();
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--account", "buyer-of-the-test"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
@@ -247,7 +247,7 @@ fn a_debug_bundle_has_every_node_that_answers_and_neither_a_secret_nor_a_place()
             assert!(!text.contains(place), "{place} is in {name}");
         }
     }
-    // Asked for, places are there, and secrets are not.
+    // With --unredacted, addresses are included but secrets still are not.
     let (_, whole) = bundle(&cluster, folder.path(), &["--unredacted"]);
     let config = &whole[&format!("node-{}/config.toml", answering[0])];
     assert!(config.contains(&cluster.client_address(answering[0])), "{config}");
@@ -255,7 +255,7 @@ fn a_debug_bundle_has_every_node_that_answers_and_neither_a_secret_nor_a_place()
 }
 
 #[test]
-fn a_debug_bundle_replaces_no_file_and_without_a_node_there_is_none() {
+fn bundle_never_overwrites_and_needs_a_reachable_node() {
     let cluster = steady();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("there.tar.gz");
@@ -269,9 +269,9 @@ fn a_debug_bundle_replaces_no_file_and_without_a_node_there_is_none() {
     assert_eq!(silent.status.code(), Some(3), "{}", told(&silent));
 }
 
-/// The drill saw it otherwise once in many runs (V16, `casn2024-leader-kill`, seed 7): it asks only now and then.
+/// Polls much more often than a drill does for invariant V16, so that it catches a rare race.
 #[test]
-fn no_status_shows_an_entry_applied_before_it_is_committed_or_committed_before_it_is_in_the_log() {
+fn status_indexes_are_ordered_under_load() {
     const LOOKS: usize = 3_000;
     let cluster = steady();
     let leader = cluster.until_leader();

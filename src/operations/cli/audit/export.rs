@@ -1,4 +1,4 @@
-//! `audit export`: the audit record into a file, from where the file ends.
+//! `audit export`: appends audit records to a file, resuming after its last complete line.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
@@ -21,37 +21,40 @@ use crate::storage::LogPosition;
 use crate::storage::audit::{AuditName, Chain};
 use crate::storage::codec::decode_audit_record;
 
-const KEEP: &str = "keep the file and the data of every node, and find out who changed what";
+const KEEP: &str = "preserve the file and every node's data, and investigate who changed what";
 
 pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), Failure> {
-    let io = |error: std::io::Error| {
-        Failure::new(Code::Failed, format!("{}: {error}", path.display()), "name a file that can be written")
-    };
+    let io =
+        |error: std::io::Error| Failure::new(Code::Failed, format!("{}: {error}", path.display()), "specify a writable file");
     let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path).map_err(io)?;
     file.try_lock().map_err(|_| {
         let message = format!("{} is being written by another process", path.display());
-        Failure::new(Code::Failed, message, "wait for it, or name another file")
+        Failure::new(Code::Failed, message, "wait for that process to finish, or specify another file")
     })?;
     let (last, mut chain, first, end) = match resume(&mut file).map_err(io)? {
-        // The last one again: it must be the same there, or the file is of another history.
+        // Fetch the last record again: if the node's copy differs, the file has another history.
         Resumed::At { position, head, end } => (Some(head), Chain::behind(position, head), position.index, end),
         Resumed::Empty if from == 0 => (None, Chain::from_genesis(), 0, 0),
         Resumed::Empty => (None, Chain::from_anywhere(), from, 0),
         Resumed::Damaged => {
-            let message = format!("{} does not end with a line of an audit file", path.display());
-            return Err(Failure::new(Code::VerificationFailed, message, "see what `stampede audit verify` says of it"));
+            let message = format!("{} does not end with a valid audit line", path.display());
+            return Err(Failure::new(Code::VerificationFailed, message, "check the file with `stampede audit verify`"));
         }
     };
     let (mut lines, mut written) = (BufWriter::new(file), 0_u64);
     let mut is_known = false;
     let ended = records_from(global, first, |record| {
         if let Some(last) = last.filter(|_| !std::mem::replace(&mut is_known, true)) {
-            return if AuditName::of(record) == last { Ok(()) } else { Err(foreign(&"its last record is another")) };
+            return if AuditName::of(record) == last {
+                Ok(())
+            } else {
+                Err(foreign(&"the file's last record differs from the node's"))
+            };
         }
         chain.follow(record).map_err(|error| foreign(&error))?;
         let line = line_of(record).map_err(|error| foreign(&error))?;
         if written == 0 {
-            // Only now is anything of the file changed: a last line that was cut off goes.
+            // This is the first change to the file: drop a truncated last line.
             lines.get_mut().set_len(end).and_then(|()| lines.get_mut().seek(SeekFrom::Start(end))).map_err(io)?;
         }
         writeln!(lines, "{line}").map_err(io)?;
@@ -59,12 +62,12 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
         Ok(())
     })
     .await;
-    // Also what came before something went wrong: the next run goes on behind it.
+    // Keep what was received before any error, so that the next run resumes after it.
     let file = lines.into_inner().map_err(|error| io(error.into_error()))?;
     file.sync_all().map_err(io)?;
     ended?;
     if last.is_some() && !is_known {
-        return Err(foreign(&"its history ends before the file's last record"));
+        return Err(foreign(&"the node's history ends before the file's last record"));
     }
     output::print_record(
         global.output,
@@ -78,24 +81,24 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
 }
 
 fn foreign(error: &dyn std::fmt::Display) -> Failure {
-    let message = format!("what the node sent does not follow what the file has: {error}");
+    let message = format!("the node's records do not continue the file: {error}");
     Failure::new(Code::VerificationFailed, message, KEEP)
 }
 
-/// Gives every record from `first` on to `take`, in order, up to what the cluster had applied when it was asked. A server that
-/// breaks off is asked again, or another.
+/// Passes every record from `first` on to `take`, in order, up to what the cluster had applied at
+/// the time of the request. If the stream breaks after making progress, it resumes at any node.
 pub(in super::super) async fn records_from(
     global: &Global,
     first: u64,
     mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let call = Call::read("asking how much there is");
+    let call = Call::read("reading the length of the log");
     let admins = global.admins();
     let status = admins.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
     let progress = Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
     let mut next = first;
     loop {
-        let call = Call::read("exporting the audit record");
+        let call = Call::read("exporting the audit records");
         let request = ExportAuditRequest { from_index: next };
         let mut records =
             global.admins().call(&call, async |to| Client::new(to.channel()).export_audit(to.request(request)).await).await?;
@@ -104,8 +107,8 @@ pub(in super::super) async fn records_from(
             Ended::Whole => break,
             Ended::BrokenOff(_) if next > before => {}
             Ended::BrokenOff(told) => {
-                let message = format!("exporting the audit record: broken off at log index {next}: {told}");
-                return Err(Failure::new(Code::TimedOut, message, "run it again: it goes on where it was"));
+                let message = format!("exporting the audit records: interrupted at log index {next}: {told}");
+                return Err(Failure::new(Code::TimedOut, message, "run the command again: it resumes where it stopped"));
             }
         }
     }
@@ -134,14 +137,14 @@ async fn take_all(
             }
             Ok(Ok(None)) => return Ok(Ended::Whole),
             Ok(Err(status)) => return Ok(Ended::BrokenOff(status.message().to_owned())),
-            Err(_) => return Ok(Ended::BrokenOff(format!("nothing came for {:?}", global.timeout))),
+            Err(_) => return Ok(Ended::BrokenOff(format!("no data received for {:?}", global.timeout))),
         }
     }
 }
 
 enum Resumed {
     Empty,
-    /// Behind `end` bytes there is nothing, or a line that was cut off.
+    /// The last complete line ends at byte `end`. Only a truncated line may follow it.
     At {
         position: LogPosition,
         head: AuditName,
@@ -150,10 +153,10 @@ enum Resumed {
     Damaged,
 }
 
-/// How every line begins.
+/// Prefix of every line.
 const LINE: &[u8] = b"{\"commands\":[";
 
-/// Where the file goes on. Changes nothing: it may be anybody's.
+/// Finds the point at which to resume. It does not modify the file, which may be unrelated.
 fn resume(file: &mut File) -> std::io::Result<Resumed> {
     let length = file.metadata()?.len();
     let tail_begins = length.saturating_sub(limits::AUDIT_LINE_BYTES_MAX);
@@ -161,7 +164,7 @@ fn resume(file: &mut File) -> std::io::Result<Resumed> {
     let mut tail = Vec::new();
     file.read_to_end(&mut tail)?;
     let Some(end) = tail.iter().rposition(|byte| *byte == b'\n') else {
-        // Nothing, or the beginning of a first line.
+        // The file is empty, or holds only the start of a first line.
         let common = tail.len().min(LINE.len());
         let is_first_line = tail_begins == 0 && tail[..common] == LINE[..common];
         return Ok(if is_first_line { Resumed::Empty } else { Resumed::Damaged });
@@ -193,12 +196,12 @@ mod tests {
         std::fs::write(&path, contents).expect("written");
         let mut file = OpenOptions::new().read(true).write(true).open(&path).expect("opened");
         let resumed = resume(&mut file).expect("resumed");
-        assert_eq!(std::fs::read_to_string(&path).expect("read"), contents, "nothing is changed by looking");
+        assert_eq!(std::fs::read_to_string(&path).expect("read"), contents, "resume must not modify the file");
         resumed
     }
 
     #[test]
-    fn a_file_is_gone_on_with_behind_its_last_whole_line() {
+    fn resumes_after_last_complete_line() {
         let ((one, _), (two, head)) = (line(0), line(1));
         for cut_off in ["", "{\"commands\":[", "{"] {
             let whole = format!("{one}\n{two}\n");
@@ -211,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_something_else_is_left_alone() {
+    fn unrelated_file_is_rejected_and_unchanged() {
         for other in
             ["minutes of a meeting", "minutes\nof a meeting\n", "{\"index\":1}\n", "{\"name\":\"a configuration\"}", "{}"]
         {

@@ -1,6 +1,8 @@
-//! One line of an audit file: what an entry came to, for people and programs, and the stored bytes, for the chain.
+//! Line format of an audit export: a log entry's commands and outcomes as JSON, plus the stored
+//! bytes from which the hash chain is computed.
 //!
-//! Everything but `record` is made from `record`, so a line is genuine if it is the line that its own record makes.
+//! Every other field is derived from `record`, so a line is genuine if rendering its own record
+//! reproduces it exactly. For the same reason, the rendering must never change.
 
 use serde_json::{Map, Value, json};
 
@@ -10,7 +12,7 @@ use crate::storage::cluster::{ClusterCommand, ClusterOutcome};
 use crate::storage::codec::decode_audit_record;
 use crate::storage::{LogPosition, StorageError};
 
-/// Without the line break.
+/// Renders a record as one line, without the line break.
 pub(super) fn line_of(record: &[u8]) -> Result<String, StorageError> {
     let decoded = decode_audit_record(record)?;
     let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } = &decoded;
@@ -39,15 +41,15 @@ pub(super) fn line_of(record: &[u8]) -> Result<String, StorageError> {
     Ok(line.to_string())
 }
 
-/// Why a line has no stored bytes.
+/// Reason why no record could be read from a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoRecord {
-    /// It ends too soon.
+    /// The line is truncated.
     CutOff,
     Other,
 }
 
-/// The stored bytes of a line.
+/// Extracts the stored bytes from a line.
 pub(super) fn record_of(line: &str) -> Result<Vec<u8>, NoRecord> {
     let parsed = serde_json::from_str::<Value>(line);
     let is_begun = !line.trim().is_empty();
@@ -56,7 +58,7 @@ pub(super) fn record_of(line: &str) -> Result<Vec<u8>, NoRecord> {
     hex::decode(record).map_err(|_| NoRecord::Other)
 }
 
-/// Of the cluster itself: who may become a member. Of a token no secret is known here.
+/// Renders a cluster command, which controls who may join. It never includes a token's secret.
 fn of_cluster(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
     let mut told = match command {
         ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
@@ -173,6 +175,6 @@ fn issued(serials: &SerialRange) -> Value {
 fn object(value: Value) -> Map<String, Value> {
     match value {
         Value::Object(object) => object,
-        other => unreachable!("every branch above makes an object, not {other}"),
+        other => unreachable!("expected a JSON object, got {other}"),
     }
 }

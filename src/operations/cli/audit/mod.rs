@@ -1,4 +1,4 @@
-//! `audit export`, `audit verify`: the record of everything that was ever asked and answered, taken out, and held to the rules.
+//! `audit export|head|verify`: exports the history of every command and outcome, and verifies it.
 
 mod export;
 mod line;
@@ -20,34 +20,38 @@ use crate::storage::AuditName;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AuditCommand {
-    /// Write everything that was ever asked and answered to a file; the same command again adds what is new
+    /// Export every command and its outcome to a file; run it again to append new entries
     ///
-    /// One JSON object a line for each log entry, with every command and its outcome, refusals included.
+    /// Writes one JSON object per line for each log entry, with all of its commands and their
+    /// outcomes, including refusals.
     Export {
-        /// Made if it is not there, gone on with if it is
+        /// File to create, or to append to if it exists
         file: PathBuf,
-        /// Begin a new file with this log index; `verify` can hold such a file to its chain alone
+        /// Log index at which a new file starts; `verify` can check only the hash chain of a file
+        /// that does not start at 0
         #[arg(long, value_name = "LOG_INDEX", default_value_t = 0)]
         from: u64,
     },
-    /// The name of the newest entry, which stands for all before it: note it every day, somewhere else
+    /// Print the hash of the newest entry, which covers the whole history; store it elsewhere daily
     ///
-    /// Whoever changes history later cannot make it end with the same name: `audit verify --known-head` finds out.
+    /// A history that is rewritten later cannot produce the same hash, so `audit verify
+    /// --known-head` detects the change.
     Head,
-    /// Check an exported file, without a cluster: is it whole and unchanged, and do money and serial numbers add up?
+    /// Verify an exported file offline: its integrity, and that money and serial numbers add up
     ///
-    /// Finds lines that were edited, left out, doubled, exchanged or cut off, by their number; outcomes that the rules do not
-    /// make of the commands; money and serial numbers that do not add up. Exit code 12 if there is one. A file whose last lines
-    /// were cut off is whole as far as it goes: only --known-head tells.
+    /// Reports, by line number, lines that were edited, removed, duplicated, reordered or
+    /// truncated. Also finds outcomes that the rules would not produce, and money or serial numbers
+    /// that do not add up. Exits with 12 on any finding. A file whose last lines were removed is
+    /// still consistent: only --known-head detects that.
     Verify {
-        /// As `audit export` wrote it
+        /// File written by `audit export`
         file: PathBuf,
-        /// An audit_head that was noted earlier, of `audit head`, `audit export` or `audit verify`: one of the file's entries
-        /// must have this name, and it vouches for all up to there. One of the day of the export shows that the end of the file
-        /// is there
+        /// An audit_head printed earlier by `audit head`, `audit export` or `audit verify`. An
+        /// entry of the file must have this hash, which authenticates all entries up to it. A head
+        /// from the day of the export proves that the end of the file is present
         #[arg(long, value_name = "HEX", value_parser = verify::parse_head)]
         known_head: Option<AuditName>,
-        /// The file begins later than with entry 0: hold it to its chain alone
+        /// Accept a file that starts after entry 0, and verify only its hash chain
         #[arg(long)]
         chain_only: bool,
     },
@@ -62,13 +66,13 @@ pub(super) async fn run(global: &Global, command: AuditCommand) -> Result<(), Fa
 }
 
 async fn head(global: &Global) -> Result<(), Failure> {
-    let call = Call::read("asking for the newest audit record");
+    let call = Call::read("reading the newest audit record");
     let admins = global.admins();
     let status =
         admins.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await?;
     if status.audit_head.is_empty() {
         let message = format!("node {} could not read its ledger in time", status.node_id);
-        return Err(Failure::new(Code::TimedOut, message, "ask again, or another node with --admin"));
+        return Err(Failure::new(Code::TimedOut, message, "retry, or specify another node with --admin"));
     }
     output::print_record(
         global.output,

@@ -1,4 +1,4 @@
-//! How far a long command has got: a bar for whoever looks at a terminal, a line at each tenth for a log.
+//! Progress reporting for long commands: a bar on a terminal, otherwise a line every 10 %.
 
 use std::cell::Cell;
 use std::io::IsTerminal as _;
@@ -23,12 +23,12 @@ impl Progress {
         Self::new(what, bytes, template, |done, all| format!("{} of {}", HumanBytes(done), HumanBytes(all)))
     }
 
-    /// On standard error, which may be a terminal or not.
+    /// Reports on standard error, in the form that suits it.
     fn new(what: &'static str, of: u64, template: &str, shown: fn(u64, u64) -> String) -> Self {
         if !std::io::stderr().is_terminal() {
             return Self::Lines(Lines { what, of, shown, done: Cell::default(), tenths_told: Cell::default() });
         }
-        let style = ProgressStyle::with_template(template).expect("a template that indicatif knows");
+        let style = ProgressStyle::with_template(template).expect("the progress template is valid");
         Self::Bar(ProgressBar::new(of).with_style(style).with_message(what))
     }
 
@@ -41,7 +41,7 @@ impl Progress {
         }
     }
 
-    /// Takes the bar away; lines stay.
+    /// Clears the bar. Printed lines remain.
     pub(super) fn finish(&self) {
         if let Self::Bar(bar) = self {
             bar.finish_and_clear();
@@ -58,11 +58,11 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    /// The line to tell, if another tenth is done.
+    /// Returns the line to print if another tenth is complete.
     fn advance(&self, by: u64) -> Option<String> {
         let done = self.done.get().saturating_add(by);
         self.done.set(done);
-        // More may have come since the whole was asked for: there is no eleventh tenth.
+        // The total may have grown since it was read, so cap at 100 %.
         let tenths = (done.saturating_mul(10) / self.of.max(1)).min(10);
         let is_news = tenths > self.tenths_told.replace(tenths);
         is_news.then(|| format!("{}: {}", self.what, (self.shown)(done, self.of.max(done))))
@@ -79,16 +79,16 @@ mod tests {
     }
 
     #[test]
-    fn off_a_terminal_each_tenth_is_a_line_and_nothing_else_is() {
+    fn prints_one_line_per_tenth() {
         let lines = lines(1_000);
         let told: Vec<String> = (0..1_000).filter_map(|_| lines.advance(1)).collect();
         let expected: Vec<String> = (1..=10).map(|tenth| format!("exporting: {} of 1000", tenth * 100)).collect();
         assert_eq!(told, expected);
-        assert_eq!(lines.advance(500), None, "what came since adds no line");
+        assert_eq!(lines.advance(500), None, "progress beyond the total adds no line");
     }
 
     #[test]
-    fn a_few_entries_are_a_few_lines_and_none_is_no_line() {
+    fn small_totals_print_at_most_one_line_per_entry() {
         let lines = lines(2);
         assert_eq!(
             [lines.advance(1), lines.advance(1)],

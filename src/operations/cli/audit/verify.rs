@@ -1,4 +1,4 @@
-//! `audit verify`: whether a file is a whole and possible history, from the file alone.
+//! `audit verify`: offline check that an exported file is a complete and valid history.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -15,7 +15,8 @@ use crate::domain::LedgerView;
 use crate::storage::audit::{AuditName, AuditRecord, Chain, Replay};
 use crate::storage::codec::decode_audit_link;
 
-/// What a file is held to: from the first entry on, everything; from a later one, its chain.
+/// Depth of verification: a full replay if the file starts at entry 0, otherwise only its hash
+/// chain.
 enum Held {
     Whole(Box<Replay>),
     ChainOnly(Chain),
@@ -37,18 +38,19 @@ struct Verified {
     first_index: u64,
     last_index: u64,
     head: AuditName,
-    /// The entry of the file that has the name which was noted earlier: it vouches for all up to there.
+    /// Index of the entry whose hash is the known head, which authenticates all entries up to it.
     known_index: Option<u64>,
 }
 
 impl Verified {
-    /// Of the next line. A file may say anything: also that it has got to the last of all numbers.
+    /// Index expected on the next line. Saturates, because an untrusted file may contain
+    /// `u64::MAX`.
     fn due_index(&self) -> u64 {
         self.last_index.saturating_add(1)
     }
 }
 
-/// 64 hexadecimal digits.
+/// Parses an audit head: 64 hexadecimal digits.
 pub(super) fn parse_head(text: &str) -> Result<AuditName, String> {
     let bytes = hex::decode(text).ok().and_then(|bytes| bytes.try_into().ok());
     bytes.map(AuditName).ok_or_else(|| "must have 64 hexadecimal digits".to_owned())
@@ -56,7 +58,7 @@ pub(super) fn parse_head(text: &str) -> Result<AuditName, String> {
 
 pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditName>, chain_only: bool) -> Result<(), Failure> {
     let unreadable = |error: std::io::Error| {
-        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "name a file that can be read")
+        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
     let opened = File::open(file).map_err(unreadable)?;
     let progress = Progress::of_bytes("verifying", opened.metadata().map_err(unreadable)?.len());
@@ -70,21 +72,21 @@ pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditName>, c
     judge(&verified, known_head.is_some(), chain_only).map_err(failed)
 }
 
-/// What a file cannot say of itself.
+/// Describes what the file alone cannot prove.
 fn not_shown(verified: &Verified) -> String {
     let vouched = match verified.known_index {
-        Some(index) => format!("--known-head vouches for the entries up to {index}, and for none behind it"),
-        None => format!("whether entries behind {} were cut off does not show without --known-head", verified.last_index),
+        Some(index) => format!("--known-head authenticates entries up to {index}, but no later ones"),
+        None => format!("without --known-head, removal of entries after {} cannot be detected", verified.last_index),
     };
-    format!("{vouched}; keep for the next time: --known-head {}", verified.head)
+    format!("{vouched}; save for the next verification: --known-head {}", verified.head)
 }
 
 fn failed(message: String) -> Failure {
-    Failure::new(Code::VerificationFailed, message, "keep the file and the data of every node, and find out who changed what")
+    Failure::new(Code::VerificationFailed, message, "preserve the file and every node's data, and investigate who changed what")
 }
 
 /// # Errors
-/// The first line that cannot stand where it does, by its number, and what is wrong with it.
+/// Returns the number of the first invalid or misplaced line, and what is wrong with it.
 fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress) -> Result<Verified, Failure> {
     let mut verified: Option<Verified> = None;
     let mut lines = (1_u64..).zip(file.lines());
@@ -93,15 +95,15 @@ fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress
         let line = line.map_err(|error| told(&error))?;
         let record = record_of(&line).map_err(|no_record| match no_record {
             NoRecord::CutOff if lines.next().is_none() => {
-                let next = "if its export was interrupted, the same `stampede audit export` completes it";
-                Failure::new(Code::VerificationFailed, format!("line {number}, the last, was cut off"), next)
+                let next = "if the export was interrupted, run the same `stampede audit export` to complete it";
+                Failure::new(Code::VerificationFailed, format!("line {number}, the last, is truncated"), next)
             }
-            NoRecord::CutOff => failed(format!("line {number} was cut off")),
-            NoRecord::Other => failed(format!("line {number} is no line of an audit file")),
+            NoRecord::CutOff => failed(format!("line {number} is truncated")),
+            NoRecord::Other => failed(format!("line {number} is not an audit line")),
         })?;
-        // Before anything is believed of it.
+        // Check this before trusting anything else in the line.
         if line_of(&record).map_err(|error| told(&error))? != line {
-            return Err(failed(format!("line {number} was edited: it says something else than its own record")));
+            return Err(failed(format!("line {number} was edited: it does not match its own record")));
         }
         let (position, previous) = decode_audit_link(&record).map_err(|error| told(&error))?;
         let now = match &mut verified {
@@ -111,7 +113,7 @@ fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress
             }
             Some(now) if previous != now.head => {
                 let both = format!("line {number} does not follow line {}", number - 1);
-                return Err(failed(format!("{both}: one of the two was edited or exchanged")));
+                return Err(failed(format!("{both}: one of the two was edited or replaced")));
             }
             Some(now) => now,
             None => verified.insert(begin(&record).map_err(|error| told(&error))?),
@@ -128,11 +130,12 @@ fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress
     verified.ok_or_else(|| failed("the file is empty".to_owned()))
 }
 
-/// Why line `number` has entry `index`, and not the one behind the last. `rest`: the lines behind it.
+/// Explains why line `number` holds entry `index` instead of the expected one. `rest` yields the
+/// lines after it.
 fn misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, String)>) -> String {
     let due = before.due_index();
     if (before.first_index..due).contains(&index) {
-        return format!("line {number} is doubled: entry {index} stands before it already");
+        return format!("line {number} is a duplicate: entry {index} appears earlier");
     }
     let is_due = |line: &str| {
         let record = record_of(line).ok();
@@ -140,8 +143,8 @@ fn misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator
     };
     match rest.find(|(_, line)| is_due(line)) {
         Some((later, _)) => format!("line {number} is out of order: it has entry {index}, and line {later} has entry {due}"),
-        None if index < due => format!("line {number} is out of order: it has entry {index}, behind entry {}", due - 1),
-        None => format!("line {number}: entry {due} is missing before it, it has entry {index}"),
+        None if index < due => format!("line {number} is out of order: it has entry {index}, after entry {}", due - 1),
+        None => format!("line {number}: entry {due} is missing, found entry {index}"),
     }
 }
 
@@ -187,12 +190,13 @@ fn judge(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<
     if has_known_head && verified.known_index.is_none() {
         let (first, last) = (verified.first_index, verified.last_index);
         return Err(format!(
-            "no entry of the file, {first} to {last}, has the name of --known-head: its end was cut off, it begins behind that entry, or \
-             it is another history"
+            "none of the file's entries, {first} to {last}, matches --known-head: the file is truncated, starts after that \
+             entry, or has a different history"
         ));
     }
     let Held::Whole(replay) = &verified.held else {
-        let told = || format!("the file begins with entry {}: --chain-only accepts its chain alone", verified.first_index);
+        let told =
+            || format!("the file starts at entry {}: pass --chain-only to verify only its hash chain", verified.first_index);
         return if chain_only { Ok(()) } else { Err(told()) };
     };
     match replay.violations().as_slice() {
@@ -207,7 +211,7 @@ mod tests {
     use crate::domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber, series::SeriesTerms};
     use crate::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry};
 
-    /// Of four entries.
+    /// Builds a history of four entries.
     fn history() -> Vec<Vec<u8>> {
         let (mut meta, mut ledger) = (LedgerMeta::default(), MemoryLedger::default());
         let terms = |code| {
@@ -241,12 +245,12 @@ mod tests {
     }
 
     fn told(lines: &[String]) -> String {
-        verify_lines(lines, None).err().expect("something is wrong with them")
+        verify_lines(lines, None).err().expect("verification should fail")
     }
 
-    /// What was exported once must be read for ever: a change here needs a way to read the old lines.
+    /// Existing exports must stay verifiable: a format change needs a way to read the old lines.
     #[test]
-    fn a_line_of_an_audit_file_is_frozen() {
+    fn line_format_is_frozen() {
         let expected = concat!(
             r#"{"commands":[{"capacity":10,"command":"OPEN_SERIES","face_value_idr":10000,"first_number":1,"key_check":"#,
             r#""0707070707070707","offset":0,"outcome":"SERIES_OPENED","payment_window_ms":1000,"series":"A24"}],"index":1,"#,
@@ -261,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_file_is_good_and_its_earlier_heads_are_known() {
+    fn complete_file_verifies_with_earlier_head() {
         let verified = verify_lines(&lines(), Some(AuditName::of(&history()[1]))).expect("a good file");
         assert_eq!((verified.entries, verified.commands, verified.head), (4, 3, AuditName::of(&history()[3])));
         assert!(matches!(verified.held, Held::Whole(_)));
@@ -269,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_begins_later_is_held_to_its_chain() {
+    fn partial_file_needs_chain_only() {
         let known = Some(AuditName::of(&history()[2]));
         let verified = verify(lines()[2..].join("\n").as_bytes(), known, &Progress::Hidden).expect("a good chain");
         assert!(judge(&verified, true, true).is_ok() && judge(&verified, true, false).is_err(), "only if it is asked for");
@@ -278,23 +282,23 @@ mod tests {
     }
 
     #[test]
-    fn a_known_head_vouches_for_entries_of_the_file_alone() {
+    fn known_head_must_be_an_entry_of_the_file() {
         let (all, names) = (lines(), history().iter().map(|record| AuditName::of(record)).collect::<Vec<_>>());
         let known_index = |lines: &[String], known| {
             let verified = verify(lines.join("\n").as_bytes(), Some(known), &Progress::Hidden).expect("a good chain");
-            judge(&verified, true, true).ok().map(|()| verified.known_index.expect("judged to be known"))
+            judge(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
         };
         let (begins_later, ends_earlier) = (&all[2..], &all[..3]);
         assert_eq!(known_index(&all, names[1]), Some(1));
         assert_eq!(known_index(begins_later, names[2]), Some(2));
-        // The name that the first record gives the one before it can be copied into any file.
+        // The first record's `previous` hash proves nothing: it can be copied into any file.
         assert_eq!(known_index(begins_later, names[1]), None, "before its beginning");
         assert_eq!(known_index(&all, AuditName::GENESIS), None, "before all history");
-        assert_eq!(known_index(ends_earlier, names[3]), None, "behind its end");
+        assert_eq!(known_index(ends_earlier, names[3]), None, "after its end");
     }
 
     #[test]
-    fn what_was_edited_left_out_doubled_exchanged_or_cut_off_is_named_with_its_line() {
+    fn tampering_is_reported_with_its_line_number() {
         let good = lines();
         let of = |order: &[usize]| order.iter().map(|&index| good[index].clone()).collect::<Vec<_>>();
         let mut edited = good.clone();
@@ -307,15 +311,15 @@ mod tests {
         let mut other = good.clone();
         other[1] = "minutes of a meeting".to_owned();
         for (lines, expected) in [
-            (edited, "line 2 was edited: it says something else than its own record"),
-            (cut(2), "line 3 was cut off"),
-            (cut(3), "line 4, the last, was cut off"),
-            (other, "line 2 is no line of an audit file"),
-            (of(&[0, 2, 3]), "line 2: entry 1 is missing before it, it has entry 2"),
-            (of(&[0, 1, 1, 2, 3]), "line 3 is doubled: entry 1 stands before it already"),
+            (edited, "line 2 was edited: it does not match its own record"),
+            (cut(2), "line 3 is truncated"),
+            (cut(3), "line 4, the last, is truncated"),
+            (other, "line 2 is not an audit line"),
+            (of(&[0, 2, 3]), "line 2: entry 1 is missing, found entry 2"),
+            (of(&[0, 1, 1, 2, 3]), "line 3 is a duplicate: entry 1 appears earlier"),
             (of(&[0, 2, 1, 3]), "line 2 is out of order: it has entry 2, and line 3 has entry 1"),
             (of(&[1, 0, 2, 3]), "line 2 is out of order: it has entry 0, and line 3 has entry 2"),
-            (of(&[3, 2]), "line 2 is out of order: it has entry 2, behind entry 3"),
+            (of(&[3, 2]), "line 2 is out of order: it has entry 2, after entry 3"),
             (Vec::new(), "the file is empty"),
         ] {
             assert_eq!(told(&lines), expected);
@@ -323,31 +327,31 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_was_edited_together_with_its_record_no_longer_fits_the_next() {
+    fn edited_record_breaks_the_chain() {
         let mut records = history();
         let mut edited = crate::storage::codec::decode_audit_record(&records[1]).expect("an audit record");
         edited.position.term = 0;
         records[1] = crate::storage::codec::encode_audit_record(&edited);
         let lines: Vec<String> = records[1..].iter().map(|record| line_of(record).expect("an audit record")).collect();
-        assert_eq!(told(&lines), "line 2 does not follow line 1: one of the two was edited or exchanged");
+        assert_eq!(told(&lines), "line 2 does not follow line 1: one of the two was edited or replaced");
     }
 
     #[test]
-    fn entries_that_are_cut_off_at_the_end_show_by_a_head_that_was_noted_and_by_nothing_else() {
+    fn removed_tail_is_detected_only_by_known_head() {
         let cut = &lines()[..3];
         let noted = AuditName::of(&history()[3]);
         assert!(verify_lines(&lines(), Some(noted)).is_ok());
         let told = verify_lines(cut, Some(noted)).err().expect("its end is missing");
-        assert!(told.contains("its end was cut off"), "{told}");
+        assert!(told.contains("the file is truncated"), "{told}");
         let head = AuditName::of(&history()[2]);
-        for (known, expected) in [(None, "entries behind 2 "), (Some(AuditName::of(&history()[1])), "up to 1, and for none")] {
-            let told = not_shown(&verify_lines(cut, known).expect("whole as far as it goes"));
+        for (known, expected) in [(None, "entries after 2 "), (Some(AuditName::of(&history()[1])), "up to 1, but no later")] {
+            let told = not_shown(&verify_lines(cut, known).expect("the remaining entries are consistent"));
             assert!(told.contains(expected) && told.ends_with(&format!("--known-head {head}")), "{told}");
         }
     }
 
     #[test]
-    fn an_outcome_that_the_rules_do_not_give_is_told_though_the_chain_holds() {
+    fn forged_outcome_is_detected_despite_valid_chain() {
         let mut records = history();
         let mut forged = crate::storage::codec::decode_audit_record(&records[3]).expect("an audit record");
         let crate::storage::audit::AuditBody::Commands { commands, .. } = &mut forged.body else { panic!("has a command") };

@@ -1,7 +1,8 @@
-//! `check hash`: whether replicas agree.
+//! `check hash`: compares the state digests of the replicas.
 //!
-//! Each node keeps the state digests of the log indexes that it applied last. As of the newest index that all of them know, the
-//! digests must be one. The records on the disk are not read: `check invariants` does that, of one node.
+//! Each node keeps the digests of its most recently applied log indexes. They must be equal at the
+//! newest index that all nodes have. This command does not read the records on disk; `check
+//! invariants` does that, for one node.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use crate::limits::DIGESTS_LISTED_MAX;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, ListDigestsRequest};
 
-/// What one node has of itself.
+/// Digests reported by one node.
 #[derive(Debug, Clone)]
 struct Replica {
     node_id: u64,
@@ -24,7 +25,7 @@ struct Replica {
     digests: BTreeMap<u64, String>,
 }
 
-/// One row for each node that was named.
+/// Prints one row for each `--admin` address.
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     let mut asked = Vec::new();
     for address in &global.admin {
@@ -40,10 +41,10 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
 
 async fn replica(global: &Global, address: &str) -> Result<Replica, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
-    let call = Call::read("asking for the status");
+    let call = Call::read("reading the status");
     let status = servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
     let status = status.await?;
-    let call = Call::read("asking for the digests");
+    let call = Call::read("reading the digests");
     let all = ListDigestsRequest { from_index: 0 };
     let told = servers.call(&call, async |to| Client::new(to.channel()).list_digests(to.request(all)).await).await?;
     let digests = told.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
@@ -68,37 +69,41 @@ fn describe(address: &str, replica: Option<&Replica>, index: Option<u64>) -> Rec
 
 fn judge(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result<(), Failure> {
     let [first, others @ ..] = replicas else {
-        return Err(Failure::new(Code::Unreachable, "no node answered", "check that they run, or name others with --admin"));
+        return Err(Failure::new(
+            Code::Unreachable,
+            "no node responded",
+            "check that the nodes are running, or specify others with --admin",
+        ));
     };
     if let Some(other) = others.iter().find(|other| other.cluster_id != first.cluster_id) {
         let message = format!("nodes {} and {} belong to different clusters", first.node_id, other.node_id);
-        return Err(Failure::new(Code::Unhealthy, message, "name the nodes of one cluster with --admin"));
+        return Err(Failure::new(Code::Unhealthy, message, "pass only the nodes of one cluster to --admin"));
     }
     let Some(index) = index else {
         let message = format!("the nodes have none of their last {DIGESTS_LISTED_MAX} log indexes in common");
-        return Err(Failure::new(Code::Unhealthy, message, "see `stampede status`, and run it again when all have caught up"));
+        return Err(Failure::new(Code::Unhealthy, message, "check `stampede status`, and retry when all nodes have caught up"));
     };
     if let Some(message) = difference(replicas, index) {
         return Err(Failure::new(
             Code::VerificationFailed,
             message,
-            "stop giving the odd ones calls; keep the data of all, and report this",
+            "stop sending traffic to the diverged nodes, preserve every node's data, and report this",
         ));
     }
     let silent = asked - replicas.len();
     if silent > 0 {
         let message =
-            format!("{silent} of {asked} nodes did not answer; the others hold the same ledger as of log index {index}");
-        return Err(Failure::new(Code::Unhealthy, message, "bring them back, then run it again"));
+            format!("{silent} of {asked} nodes did not respond; the others have identical ledgers at log index {index}");
+        return Err(Failure::new(Code::Unhealthy, message, "restore those nodes, then retry"));
     }
     if others.is_empty() {
-        let message = "one node alone agrees with itself";
-        return Err(Failure::new(Code::Usage, message, "name the operator addresses of all members with --admin"));
+        let message = "a comparison needs at least two nodes";
+        return Err(Failure::new(Code::Usage, message, "pass the admin addresses of all members to --admin"));
     }
     Ok(())
 }
 
-/// Which nodes do not hold what most of them hold.
+/// Describes which nodes differ from the majority, if any do.
 fn difference(replicas: &[Replica], index: u64) -> Option<String> {
     let mut holders: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
     for replica in replicas {
@@ -110,10 +115,10 @@ fn difference(replicas: &[Replica], index: u64) -> Option<String> {
     let most = holders.values().map(Vec::len).max().unwrap_or(0);
     if most * 2 <= replicas.len() {
         let all: Vec<String> = replicas.iter().map(|replica| replica.node_id.to_string()).collect();
-        return Some(format!("nodes {} hold different ledgers as of log index {index}", all.join(", ")));
+        return Some(format!("nodes {} have different ledgers at log index {index}", all.join(", ")));
     }
     let odd = holders.values().filter(|nodes| nodes.len() < most).flatten().map(ToString::to_string);
-    Some(format!("node {} holds another ledger than most, as of log index {index}", odd.collect::<Vec<_>>().join(", ")))
+    Some(format!("node {} has diverged from the majority's ledger at log index {index}", odd.collect::<Vec<_>>().join(", ")))
 }
 
 #[cfg(test)]
@@ -130,11 +135,11 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_compared_as_of_the_newest_index_that_all_know() {
+    fn compares_at_newest_common_index() {
         let all = [replica(1, &[(4, "a"), (5, "b"), (6, "c")]), replica(2, &[(5, "b")]), replica(3, &[(4, "a"), (5, "b")])];
         assert_eq!((newest_common(&all), told(&all, 3)), (Some(5), None));
         let code = |replicas: &[Replica], asked| told(replicas, asked).map(|(code, _)| code);
-        assert_eq!(code(&all, 4), Some(Code::Unhealthy), "one did not answer");
+        assert_eq!(code(&all, 4), Some(Code::Unhealthy), "one node did not respond");
         assert_eq!(code(&[], 1), Some(Code::Unreachable));
         assert_eq!(code(&all[..1], 1), Some(Code::Usage));
         assert_eq!(code(&[replica(1, &[(4, "a")]), replica(2, &[(9, "b")])], 2), Some(Code::Unhealthy), "nothing in common");
@@ -143,11 +148,11 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_differs_from_most_is_named() {
+    fn diverged_node_is_named() {
         let all = [replica(1, &[(5, "b")]), replica(2, &[(5, "x")]), replica(3, &[(5, "b")])];
-        let named = (Code::VerificationFailed, "node 2 holds another ledger than most, as of log index 5".to_owned());
+        let named = (Code::VerificationFailed, "node 2 has diverged from the majority's ledger at log index 5".to_owned());
         assert_eq!(told(&all, 3), Some(named));
-        let named = (Code::VerificationFailed, "nodes 1, 2 hold different ledgers as of log index 5".to_owned());
+        let named = (Code::VerificationFailed, "nodes 1, 2 have different ledgers at log index 5".to_owned());
         assert_eq!(told(&all[..2], 2), Some(named));
     }
 }

@@ -1,8 +1,9 @@
-//! `check invariants`: a live cluster's history and one node's records, held to the rules.
+//! `check invariants`: verifies a live cluster's history and one node's records.
 //!
-//! The audit record is applied again from the first entry, here, and every invariant is counted over the ledger that comes of it. The
-//! node counts the digest of the records on its disk anew, as of one log index: if the replayed ledger has the same digest at that
-//! index, its records are those of the node, byte for byte, and what was found of the one holds for the other.
+//! The command replays the audit records locally from the first entry, and checks every invariant
+//! on the resulting ledger. The node recomputes the digest of its records on disk as of one log
+//! index. If the replayed ledger has the same digest at that index, its records equal the node's
+//! byte for byte, so the results apply to the node too.
 
 use serde_json::json;
 
@@ -16,7 +17,7 @@ use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
 use crate::storage::audit::Replay;
 
-const KEEP: &str = "stop giving the node calls; keep its data, and report this";
+const KEEP: &str = "stop sending traffic to the node, preserve its data, and report this";
 
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     let scan = header(global).await?;
@@ -54,15 +55,16 @@ fn failed(message: String) -> Failure {
 fn judge(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
     let (node, index) = (scan.node_id, scan.applied_index);
     if scan.scanned_digest != scan.digest {
-        return Err(failed(format!("node {node} holds other records than it has applied, as of log index {index}")));
+        return Err(failed(format!("node {node}'s stored records differ from what it applied, at log index {index}")));
     }
     if replayed != Some(scan.digest.as_str()) {
-        return Err(failed(format!("node {node} holds other records than its history makes, as of log index {index}")));
+        return Err(failed(format!("node {node}'s stored records differ from the replayed history, at log index {index}")));
     }
     violation.map_or(Ok(()), |violation| Err(failed(violation)))
 }
 
-/// The node counts its records before it sends the first of them: with the header in hand the rest is not wanted.
+/// Reads only the header of a scan. The node digests all records before it sends the first one, so
+/// the rest of the stream is not needed.
 async fn header(global: &Global) -> Result<ScanHeader, Failure> {
     let call = Call::read("scanning the ledger");
     let mut items = global
@@ -71,10 +73,10 @@ async fn header(global: &Global) -> Result<ScanHeader, Failure> {
         .await?;
     match items.message().await.map(|item| item.and_then(|item| item.item)) {
         Ok(Some(Item::Header(header))) => Ok(header),
-        Ok(_) => Err(failed("the scan of the ledger has no header".to_owned())),
+        Ok(_) => Err(failed("the ledger scan has no header".to_owned())),
         Err(status) => {
             let message = format!("scanning the ledger: {}", status.message());
-            Err(Failure::new(Code::TimedOut, message, "see what the node's log says, then run it again"))
+            Err(Failure::new(Code::TimedOut, message, "check the node's log, then retry"))
         }
     }
 }
@@ -84,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_history_and_invariants_must_all_agree() {
+    fn digests_and_invariants_must_all_agree() {
         let scan = |kept: &str, scanned: &str| ScanHeader {
             node_id: 2,
             applied_index: 7,

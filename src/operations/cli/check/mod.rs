@@ -1,4 +1,4 @@
-//! `check hash`, `check invariants`: a running cluster, held to its rules.
+//! `check hash|invariants`: consistency checks on a running cluster.
 
 mod hash;
 mod invariants;
@@ -10,14 +10,16 @@ use super::exit::Failure;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum CheckCommand {
-    /// Whether the nodes hold the same ledger
+    /// Check that all nodes have the same ledger
     ///
-    /// Compares their state digests as of one log index. Name all of them with --admin. Exit code 12 if one differs.
+    /// Compares the nodes' state digests at one log index. Pass all nodes to --admin. Exits with 12
+    /// if one differs.
     Hash,
-    /// Whether money, serial numbers, refunds and stamps of a running node add up
+    /// Check that money, serial numbers, refunds and stamps add up on a running node
     ///
-    /// Reads its whole ledger and its whole history, and needs as much memory here as the ledger has records. Exit code 12 if
-    /// something does not hold. It checks the first node of --admin that answers: run it once for each.
+    /// Reads the node's whole ledger and history, and needs local memory in proportion to the
+    /// ledger's size. Exits with 12 if an invariant is violated. Checks only the first node of
+    /// --admin that responds, so run it once for each node.
     Invariants,
 }
 

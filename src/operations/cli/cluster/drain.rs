@@ -1,6 +1,7 @@
-//! `drain` and `undrain`: a node is taken out of service before work on its machine, and put back.
+//! `drain` and `undrain`: take a node out of service for maintenance, and put it back.
 //!
-//! When `drain` ends with 0 the node may be stopped: it does not lead, and the other voters are a sound majority.
+//! When `drain` exits with 0 the node is safe to stop: it is not the leader, and the other healthy
+//! voters form a majority.
 
 use clap::Args;
 use futures_util::future::join_all;
@@ -17,7 +18,7 @@ use crate::proto::admin::{GetStatusResponse, SetDrainedRequest};
 
 #[derive(Debug, Args)]
 pub(crate) struct NodeArg {
-    /// Its id, as `stampede status` shows it; --admin names all nodes
+    /// Node id, as shown by `stampede status`; pass all nodes to --admin
     pub(crate) node: u64,
 }
 
@@ -27,9 +28,9 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     can_do_without(node, &all)?;
     set(global, address, true, format!("stampede drain {node}")).await?;
     loop {
-        // Again and again: another may have been drained at the same moment, or have died since.
+        // Check on every poll: another node may have been drained concurrently, or have died.
         let all = find(global, node).await.map(|(_, all)| all).unwrap_or_default();
-        // 0: an election is under way, which it may win.
+        // Leader 0 means that an election is in progress, which this node may win.
         let leader = all.iter().find(|status| status.node_id == node && status.draining).map_or(0, |status| status.leader_id);
         if ![0, node].contains(&leader) && can_do_without(node, &all).is_ok() {
             let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
@@ -37,12 +38,13 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
             return Ok(());
         }
         if Instant::now() >= deadline {
-            let message =
-                format!("node {node} was drained, but is not to be stopped: it was not seen to follow a sound majority");
+            let message = format!(
+                "node {node} is drained but not safe to stop: it was not seen following a leader with a healthy majority"
+            );
             return Err(Failure::new(
                 Code::Failed,
                 message,
-                format!("see `stampede status`; then the same again, or `stampede undrain {node}`"),
+                format!("check `stampede status`, then retry or run `stampede undrain {node}`"),
             ));
         }
         sleep(DRAIN_LOOK_INTERVAL).await;
@@ -56,14 +58,14 @@ pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Its operators' address, and what all say that answer.
+/// Returns the node's admin address, and the status of every node that responds.
 async fn find(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
     let within = global.timeout.min(HEALTH_LOOK_WITHIN);
     let told = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
     let Some(at) = told.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
         let code = if told.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
-        let next = "see `stampede status`, and name all nodes with --admin";
-        return Err(Failure::new(code, format!("node {node} is not among those that answer"), next));
+        let next = "check `stampede status`, and pass all nodes to --admin";
+        return Err(Failure::new(code, format!("node {node} is not among the nodes that responded"), next));
     };
     Ok((&global.admin[at], told.into_iter().flatten().collect()))
 }
@@ -76,13 +78,13 @@ fn can_do_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
     }
     Err(Failure::new(
         Code::RefusedForSafety,
-        format!("without node {node}, {left} of {voters} voters are known to be sound, and the quorum is {quorum}"),
-        "`stampede status`, with all nodes in --admin, says who is not: undrain them or bring them back first",
+        format!("without node {node}, {left} of {voters} voters are known to be healthy, and the quorum is {quorum}"),
+        "find the others with `stampede status` (pass all nodes to --admin), and undrain or restore them first",
     ))
 }
 
 async fn set(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
-    let call = Call::write("telling the node", "stampede status", again);
+    let call = Call::write("setting the drain state", "stampede status", again);
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let message = SetDrainedRequest { drained };
     servers.call(&call, async |to| Client::new(to.channel()).set_drained(to.request(message)).await).await.map(drop)

@@ -1,4 +1,5 @@
-//! `init` and `leader`: a cluster is made, and who leads it.
+//! Cluster administration: `init` and `leader` here, and `drain`, `member` and `status` in
+//! submodules.
 
 pub(super) mod drain;
 pub(super) mod member;
@@ -20,37 +21,38 @@ use status::status_of;
 
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
-    /// A name for people, 1 to 64 of a-z 0-9 -; cluster.name of the node's configuration if not given
+    /// Cluster name, 1 to 64 characters of a-z, 0-9 and -; defaults to cluster.name in the node's
+    /// configuration
     #[arg(long)]
     name: Option<String>,
-    /// Wait, as long as --timeout says, until every member runs
+    /// Wait up to --timeout until every member is running
     #[arg(long)]
     wait: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LeaderCommand {
-    /// Which node leads
+    /// Show which node is the leader
     Show,
-    /// Hand leadership to another node and wait until it has moved
+    /// Transfer leadership to another node, and wait until the transfer is complete
     Transfer {
-        /// Node id; the leader chooses the member that is furthest if not given
+        /// Id of the new leader; defaults to the most up-to-date member
         #[arg(long)]
         to: Option<u64>,
     },
 }
 
 pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure> {
-    // All members must run: what one of them cannot do, no other can.
+    // Init needs all members, so if it fails at one node it would fail at the others too.
     let first = global.admin.iter().take(1).cloned().collect();
     let servers = Servers { addresses: first, ..global.admins() };
     let again = args.name.as_ref().map_or("stampede init".to_owned(), |name| format!("stampede init --name {name}"));
-    let call = Call::write("making the cluster", "stampede status", again);
+    let call = Call::write("initialising the cluster", "stampede status", again);
     let message = InitRequest { cluster_name: args.name.clone().unwrap_or_default() };
     let deadline = Instant::now() + global.timeout;
     let made = loop {
         let made = servers.call(&call, async |to| Client::new(to.channel()).init(to.request(message.clone())).await).await;
-        // Nothing was done: a member does not run yet.
+        // These failures had no effect, and may only mean that a member is not running yet.
         let may_pass = made.as_ref().is_err_and(|failure| matches!(failure.code, Code::Unreachable | Code::Failed));
         if !args.wait || !may_pass || Instant::now() + HEALTH_LOOK_PAUSE >= deadline {
             break made;
@@ -59,7 +61,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     };
     let cluster_id = match made {
         Ok(made) => made.cluster_id,
-        // The cluster itself says whether it is there.
+        // Resolve an unknown outcome from the node's status.
         Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, &servers.addresses[0]).await {
             Ok(status) if is_made_as(&status, args.name.as_deref()) => status.cluster_id,
             _ => return Err(failure),
@@ -79,12 +81,16 @@ fn is_made_as(status: &GetStatusResponse, name: Option<&str>) -> bool {
 pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<(), Failure> {
     let leader_id = match command {
         LeaderCommand::Show => {
-            let call = Call::read("asking who leads");
+            let call = Call::read("finding the leader");
             let answer = global
                 .admins()
                 .call(&call, async |to| {
                     let answer = Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await?;
-                    if answer.get_ref().hears_leader { Ok(answer) } else { Err(Status::unavailable("no leader is heard")) }
+                    if answer.get_ref().hears_leader {
+                        Ok(answer)
+                    } else {
+                        Err(Status::unavailable("not in contact with a leader"))
+                    }
                 })
                 .await?;
             answer.leader_id
@@ -95,7 +101,7 @@ pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<()
     Ok(())
 }
 
-/// Only the leader can hand over: the nodes are asked which of them leads.
+/// Only the leader can transfer leadership, so this first finds it among the `--admin` addresses.
 async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     let mut leader = None;
     for address in &global.admin {
@@ -104,11 +110,11 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
         }
     }
     let Some(leader) = leader else {
-        return Err(Failure::new(Code::Failed, "none of the nodes named by --admin leads", "name all nodes with --admin"));
+        return Err(Failure::new(Code::Failed, "none of the nodes in --admin is the leader", "pass all nodes to --admin"));
     };
     let servers = Servers { addresses: vec![leader], ..global.admins() };
     let again = to.map_or("stampede leader transfer".to_owned(), |to| format!("stampede leader transfer --to {to}"));
-    let call = Call::write("moving leadership", "stampede leader show", again);
+    let call = Call::write("transferring leadership", "stampede leader show", again);
     let message = TransferLeaderRequest { to_node_id: to.unwrap_or(0) };
     let moved = servers.call(&call, async |to| Client::new(to.channel()).transfer_leader(to.request(message)).await).await?;
     Ok(moved.leader_id)
@@ -119,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_that_is_there_under_the_name_is_the_one_that_was_asked_for() {
+    fn init_is_confirmed_by_role_and_cluster_name() {
         let made = GetStatusResponse {
             cluster_name: "rush".to_owned(),
             cluster_id: "a".to_owned(),
@@ -128,6 +134,6 @@ mod tests {
         };
         assert!(is_made_as(&made, Some("rush")) && !is_made_as(&made, Some("other")));
         let bound = GetStatusResponse { role: NodeRole::Uninitialized.into(), ..made };
-        assert!(!is_made_as(&bound, Some("rush")), "its directory is bound, and the cluster is not made");
+        assert!(!is_made_as(&bound, Some("rush")), "the directory is bound, but the cluster is not initialised");
     }
 }

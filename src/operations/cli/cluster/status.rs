@@ -1,4 +1,4 @@
-//! `status` and `health`: the cluster as its operators see it, once or again and again.
+//! `status` and `health`: node status and overall cluster health, once or repeatedly.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,30 +19,31 @@ use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
-    /// Look again and again, so far apart, until Ctrl-C; a JSON array a look with -o json, a document with -o yaml
+    /// Refresh at this interval until Ctrl-C; each refresh prints an array with -o json, or a
+    /// document with -o yaml
     #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = output::parse_every)]
     watch: Option<Duration>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct HealthArgs {
-    /// Wait, as long as --timeout says, until the cluster is healthy
+    /// Wait up to --timeout until the cluster is healthy
     #[arg(long)]
     wait: bool,
-    /// Content with a cluster that works, but lacks a voter or can spare none
+    /// Also succeed if the cluster works but has lost a voter or cannot tolerate a failure
     #[arg(long)]
     allow_degraded: bool,
 }
 
-/// All nodes that were named, asked at once.
+/// Result of polling all `--admin` addresses concurrently.
 struct Look {
     rows: Vec<Record>,
     answers: Vec<GetStatusResponse>,
-    /// Why the others did not answer.
+    /// Errors of the nodes that did not respond.
     silent: Vec<String>,
 }
 
-/// One row for each node that was named.
+/// Prints one row for each `--admin` address.
 pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
     let Some(every) = args.watch else {
         let look = look(global, global.timeout).await;
@@ -51,7 +52,7 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
         return in_a_word(judge(&look.answers, global.admin.len()));
     };
     loop {
-        // One that does not answer holds nobody up.
+        // A short timeout keeps an unresponsive node from delaying the refresh.
         let look = look(global, global.timeout.min(HEALTH_LOOK_WITHIN)).await;
         if output::print_look(global.output, &COLUMNS, look.rows).is_err() {
             return Ok(());
@@ -69,7 +70,7 @@ fn in_a_word(judged: Result<(), Failure>) -> Result<(), Failure> {
     judged.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
-/// Exit code as of `status`; one line, or one object, that says why.
+/// Prints a verdict with its reason, and exits with the same code as `status`.
 pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
     loop {
@@ -114,7 +115,7 @@ async fn look(global: &Global, within: Duration) -> Look {
     let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
     let (mut rows, mut answers, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     let told = join_all(asked).await;
-    // The leader alone knows what others lack.
+    // Only the leader knows how far the others lag.
     let leader = told.iter().filter_map(|(_, status)| status.as_ref().ok()).find(|status| status.role() == NodeRole::Leader);
     let leader = leader.cloned();
     for (address, status) in told {
@@ -180,7 +181,7 @@ fn unreachable_row(address: &str) -> Record {
     COLUMNS.map(|column| (column, known(column))).to_vec()
 }
 
-/// In a word, and as exit codes 0, 11, 3 and 10.
+/// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
 fn word(judged: &Result<(), Failure>) -> &'static str {
     match judged.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
@@ -190,10 +191,14 @@ fn word(judged: &Result<(), Failure>) -> &'static str {
     }
 }
 
-/// The exit code of `status`: the worst that can be told from the nodes that were asked.
+/// Determines the exit code of `status`: the worst condition that the responses show.
 fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     if answers.is_empty() {
-        return Err(Failure::new(Code::Unreachable, "no node answered", "check that they run, or name others with --admin"));
+        return Err(Failure::new(
+            Code::Unreachable,
+            "no node responded",
+            "check that the nodes are running, or specify others with --admin",
+        ));
     }
     if let Some((message, next)) = what_is_wrong(answers) {
         return Err(Failure::new(Code::Unhealthy, message, next));
@@ -201,100 +206,112 @@ fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     let voters = voters(answers);
     let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
     let mut why: Vec<String> = of_voters().filter_map(lost).collect();
-    // An address that is silent while all voters answer is that of a learner, or of a node that was removed.
+    // If all voters respond, a silent address belongs to a learner or a removed node.
     let absent = voters.len() - of_voters().count();
     let silent = absent.min(asked - answers.len());
     let (voters, lost, unasked) = (voters.len(), why.len() + silent, absent - silent);
-    why.extend((silent > 0).then(|| format!("{silent} of {voters} do not answer")));
-    let (why, bring_back) = (why.join(", "), "bring them back, undrain them, make room on their disks, or replace them");
+    why.extend((silent > 0).then(|| format!("no response from {silent} of {voters} voters")));
+    let (why, bring_back) = (why.join(", "), "restore or undrain those nodes, free disk space on them, or replace them");
     // A majority is more than half; with exactly that many left, the next loss stops the cluster.
     let Some(to_spare) = (voters - lost).checked_sub(voters / 2 + 1) else {
         return Err(Failure::new(Code::Unhealthy, why, bring_back));
     };
     let (message, next) = match (lost, unasked, to_spare) {
         (0, 0, 0) => (
-            format!("a cluster of {voters} has no node to spare: one loss stops it"),
-            "`stampede member add`: of three voters one may be lost, of five two",
+            format!("a cluster of {voters} cannot tolerate a failure: losing one node stops it"),
+            "add voters with `stampede member add`: three tolerate one failure, five tolerate two",
         ),
         (0, 0, _) => return Ok(()),
         (0, _, _) => (
-            format!("{unasked} of {voters} members were not asked: whether one more loss stops the cluster is not known"),
-            "name the operator addresses of all members with --admin",
+            format!("{unasked} of {voters} members were not queried, so the cluster's fault tolerance is unknown"),
+            "pass the admin addresses of all members to --admin",
         ),
-        (_, _, 0) => (format!("{why}; one more loss stops the cluster"), bring_back),
+        (_, _, 0) => (format!("{why}; one more failure stops the cluster"), bring_back),
         _ => (format!("{why}; at most {to_spare} more may be lost"), bring_back),
     };
     Err(Failure::new(Code::Degraded, message, next))
 }
 
-/// Why the cluster cannot count on this node, if it cannot.
+/// Returns the reason why this node is unhealthy, if it is.
 fn lost(status: &GetStatusResponse) -> Option<String> {
     let why = match status {
-        // While others do, it is cut off from them.
-        status if !status.hears_leader => "hears no leader",
-        status if status.ledger_differs => "holds another ledger than most",
-        status if status.other_serial_key => "has another serials.key_file than the cluster",
-        // When it is full, the node ends.
-        status if status.disk_low => "has a disk that is low",
-        status if status.draining => "is drained, or stopping",
+        // Other nodes are in contact with a leader, so this one is partitioned from them.
+        status if !status.hears_leader => "is not in contact with a leader",
+        status if status.ledger_differs => "has diverged from the majority's ledger",
+        status if status.other_serial_key => "has a different serials.key_file from the cluster",
+        // The node exits when its disk is full.
+        status if status.disk_low => "is low on disk space",
+        status if status.draining => "is drained or shutting down",
         status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => "is catching up",
         _ => return None,
     };
     Some(format!("node {} {why}", status.node_id))
 }
 
-/// As the node knows them that is furthest.
+/// Returns the voters according to the most up-to-date node.
 pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
     let furthest = answers.iter().max_by_key(|status| (status.committed_index, status.members.len()));
     furthest.iter().flat_map(|status| &status.members).filter(|member| member.voter).map(|member| member.node_id).collect()
 }
 
-/// Those that answered, and that the cluster can count on.
+/// Returns the voters that responded and are healthy.
 pub(crate) fn sound_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
     let sound = answers.iter().filter(|status| lost(status).is_none()).map(|status| status.node_id);
     &voters(answers) & &sound.collect()
 }
 
-/// What no loss of nodes explains, or leaves nothing that works, and what to do about it.
+/// Finds a problem that node failures do not explain, or that stops the whole cluster. Returns its
+/// description and the next step.
 fn what_is_wrong(answers: &[GetStatusResponse]) -> Option<(String, &'static str)> {
     let without_cluster = answers.iter().find(|status| status.role() == NodeRole::Uninitialized);
     if answers.iter().all(|status| status.role() == NodeRole::Uninitialized) {
-        return Some(("the cluster is not made yet".to_owned(), "stampede init --name NAME"));
+        return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME"));
     }
     if let Some(stopped) = answers.iter().find(|status| status.role() == NodeRole::Shutdown) {
         let message = format!("node {} has stopped after a fatal error", stopped.node_id);
-        return Some((message, "its log says why; restart it, or replace it"));
+        return Some((message, "find the cause in its log, then restart or replace it"));
     }
     if let Some(alone) = without_cluster {
-        let message = format!("node {} belongs to no cluster, while others do", alone.node_id);
-        return Some((message, "it must be a member, under its id and addresses; a lost disk comes back as a new member"));
+        let message = format!("node {} is uninitialised, but other nodes belong to a cluster", alone.node_id);
+        return Some((
+            message,
+            "check that its id and addresses are a member's; a node that lost its disk must join as a new member",
+        ));
     }
     if let Some(odd) = answers.iter().find(|status| status.ledger_differs && status.role() == NodeRole::Learner) {
-        return Some((format!("learner {} holds another ledger than most", odd.node_id), "remove it, and let another join"));
+        return Some((
+            format!("learner {} has diverged from the majority's ledger", odd.node_id),
+            "remove it and add a new node",
+        ));
     }
     for (at, one) in answers.iter().enumerate() {
         for other in &answers[at + 1..] {
             if one.cluster_id != other.cluster_id {
                 let message = format!("nodes {} and {} belong to different clusters", one.node_id, other.node_id);
-                return Some((message, "name the nodes of one cluster with --admin"));
+                return Some((message, "pass only the nodes of one cluster to --admin"));
             }
             let is_known = one.ledger_differs || other.ledger_differs;
             if one.applied_index == other.applied_index && one.digest != other.digest && !is_known {
                 let (a, b, index) = (one.node_id, other.node_id, one.applied_index);
-                let message = format!("nodes {a} and {b} hold different ledgers as of index {index}");
-                return Some((message, "stop giving it calls; keep the data of both, and report this"));
+                let message = format!("nodes {a} and {b} have different ledgers at index {index}");
+                return Some((message, "stop sending traffic to the cluster, preserve both nodes' data, and report this"));
             }
         }
     }
     if answers.iter().any(|status| status.refuses_new_orders) {
         let low: Vec<String> =
             answers.iter().filter(|status| status.disk_low).map(|status| status.node_id.to_string()).collect();
-        let message =
-            format!("new orders are refused (DISK_LOW): too few disks have room; low are those of nodes {}", low.join(", "));
-        return Some((message, "make room on their disks, or enlarge them: orders are taken again by themselves"));
+        let message = format!(
+            "new orders are rejected (DISK_LOW): too few nodes have enough disk space; low on nodes {}",
+            low.join(", ")
+        );
+        return Some((message, "free space on those disks or enlarge them: orders are then accepted again automatically"));
     }
     if answers.iter().all(|status| !status.hears_leader) {
-        return Some(("no node hears a leader".to_owned(), "a majority must run and reach each other"));
+        return Some((
+            "no node is in contact with a leader".to_owned(),
+            "check that a majority of voters are running and can reach each other",
+        ));
     }
     None
 }
@@ -304,7 +321,7 @@ pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatu
 }
 
 pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
-    let call = Call::read("asking for the status");
+    let call = Call::read("reading the status");
     let servers = Servers { addresses: vec![address.to_owned()], within, ..global.admins() };
     servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await
 }
@@ -328,7 +345,7 @@ mod tests {
         }
     }
 
-    /// Of nodes 1, 2, ….
+    /// Assigns the node ids 1, 2 and so on.
     fn numbered(answers: &[GetStatusResponse]) -> Vec<GetStatusResponse> {
         (1..).zip(answers).map(|(node_id, status)| GetStatusResponse { node_id, ..status.clone() }).collect()
     }
@@ -338,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn the_exit_code_of_status_is_the_worst_that_can_be_told() {
+    fn exit_code_is_the_worst_observed_condition() {
         let other_cluster = GetStatusResponse { cluster_id: "b".to_owned(), ..node(true) };
         let other_ledger = GetStatusResponse { digest: "d2".to_owned(), ..node(true) };
         let odd = GetStatusResponse { ledger_differs: true, ..other_ledger.clone() };
@@ -375,15 +392,15 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_has_none_to_spare_is_degraded_and_says_who_is_missing() {
+    fn degraded_message_names_the_unhealthy_node() {
         let told = in_a_word(judge(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
-        assert_eq!(told.message, "degraded: node 3 hears no leader; one more loss stops the cluster");
+        assert_eq!(told.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
         let told = in_a_word(judge(&numbered(&[node(true)]), 3)).unwrap_err();
-        assert_eq!(told.message, "unhealthy: 2 of 3 do not answer");
+        assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters");
     }
 
     #[test]
-    fn voters_are_counted_and_not_addresses() {
+    fn counts_voters_not_addresses() {
         let told = |voters, answering: &[u64], asked| {
             let members: Vec<_> =
                 (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
@@ -391,24 +408,24 @@ mod tests {
             in_a_word(judge(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
                 .map_or_else(|told| told.message, |()| String::new())
         };
-        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: 1 of 5 do not answer; at most 1 more may be lost");
-        assert_eq!(told(5, &[1, 2, 3], 5), "degraded: 2 of 5 do not answer; one more loss stops the cluster");
-        assert_eq!(told(5, &[1, 2], 5), "unhealthy: 3 of 5 do not answer");
+        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters; at most 1 more may be lost");
+        assert_eq!(told(5, &[1, 2, 3], 5), "degraded: no response from 2 of 5 voters; one more failure stops the cluster");
+        assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters");
         assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
         for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
-            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members were not asked"), "{who}");
+            assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members were not queried"), "{who}");
         }
     }
 
     #[test]
-    fn a_node_that_is_drained_or_still_catches_up_is_not_counted_on() {
+    fn drained_or_lagging_node_is_not_healthy() {
         let drained = GetStatusResponse { draining: true, ..node(true) };
         let behind = GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
         assert_eq!(sound_voters(&numbered(&[drained, node(true), behind])), [2].into());
     }
 
     #[test]
-    fn the_lag_of_a_node_is_what_the_leader_says_it_lacks() {
+    fn lag_comes_from_the_leader() {
         let member = |node_id, lag_entries| Member { node_id, lag_entries, ..Member::default() };
         let leader = GetStatusResponse { members: vec![member(1, 0), member(2, 7)], ..with_role(NodeRole::Leader) };
         let row = describe("a:1", &GetStatusResponse { node_id: 2, ..node(true) }, Some(&leader));

@@ -1,6 +1,8 @@
-//! `debug bundle`: what helps to see what is wrong, of all nodes that answer, in one file to send to whoever looks.
+//! `debug bundle`: collects diagnostics from all reachable nodes into one archive that can be
+//! shared.
 //!
-//! What may not leave a node is taken out by the node itself. What this side adds is who was asked and who did not answer.
+//! Each node redacts its own files. This command adds a manifest of the nodes that it queried and
+//! those that did not respond.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
@@ -27,24 +29,27 @@ use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DebugCommand {
-    /// Collect status, metrics, configuration, log, RocksDB's reports and the process' figures of each node that --admin names
+    /// Collect status, metrics, configuration, logs, RocksDB reports and process statistics from
+    /// each node in --admin
     Bundle(BundleArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct BundleArgs {
-    /// Where to write it, a gzipped tar; a new file named by cluster and time if not given
+    /// Path of the gzipped tar file to create; defaults to a name made of the cluster name and the
+    /// time
     #[arg(long, value_name = "PATH")]
     file: Option<PathBuf>,
-    /// Keep addresses and paths, which are replaced by the names of their configuration keys otherwise; secrets never show
+    /// Keep addresses and paths instead of replacing them with their configuration keys; secrets
+    /// are never included
     #[arg(long)]
     unredacted: bool,
-    /// Metrics are taken twice, so far apart, so that rates show; at most 5s
+    /// Interval between the two metrics samples from which rates can be computed; at most 5s
     #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = parse_apart)]
     metrics_apart: Duration,
 }
 
-/// By name.
+/// File contents by name.
 type Files = BTreeMap<String, Vec<u8>>;
 
 pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), Failure> {
@@ -61,14 +66,18 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
         }
     }
     if nodes.is_empty() {
-        return Err(Failure::new(Code::Unreachable, "no node answered", "check that they run, or name others with --admin"));
+        return Err(Failure::new(
+            Code::Unreachable,
+            "no node responded",
+            "check that the nodes are running, or specify others with --admin",
+        ));
     }
     let bundle = Bundle::new(global, args, nodes, &silent);
     let path = args.file.clone().unwrap_or_else(|| PathBuf::from(format!("{}.tar.gz", bundle.name)));
     let bytes = bundle.write(&path).map_err(|error| cannot_write(&path, &error))?;
     let not_asked: Vec<&u64> = bundle.members.difference(&bundle.asked).collect();
     if !not_asked.is_empty() {
-        eprintln!("members that are not in it: {not_asked:?}; name the operator addresses of all with --admin");
+        eprintln!("members missing from the bundle: {not_asked:?}; pass the admin addresses of all members to --admin");
     }
     output::print_record(
         global.output,
@@ -83,29 +92,31 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
     Ok(())
 }
 
-/// The files of one node.
+/// Fetches the files of one node.
 async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Files, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let apart = i64::try_from(args.metrics_apart.as_millis()).unwrap_or(i64::MAX);
     let request = CollectDebugFilesRequest { unredacted: args.unredacted, metrics_apart_ms: apart };
-    let call = Call::read("collecting");
+    let call = Call::read("collecting diagnostics");
     let mut parts =
         servers.call(&call, async |to| Client::new(to.channel()).collect_debug_files(to.request(request)).await).await?;
-    let broken_off = |told: String| Failure::new(Code::TimedOut, format!("collecting: {told}"), "run it again");
+    let broken_off =
+        |told: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {told}"), "run the command again");
     let (mut files, mut bytes) = (Files::new(), 0);
     loop {
         let part = timeout(global.timeout, parts.message()).await;
-        let part = part.map_err(|_| broken_off(format!("nothing came for {}", humantime::format_duration(global.timeout))))?;
+        let part =
+            part.map_err(|_| broken_off(format!("no data received for {}", humantime::format_duration(global.timeout))))?;
         let Some(part) = part.map_err(|status| broken_off(status.message().to_owned()))? else { return Ok(files) };
         bytes += part.content.len();
         if bytes > DEBUG_NODE_BYTES_MAX || !is_good_name(&part.name) {
-            return Err(broken_off(format!("what {address} sends is no part of a debug bundle")));
+            return Err(broken_off(format!("{address} sent too much data or an invalid file name")));
         }
         files.entry(part.name).or_default().extend(part.content);
     }
 }
 
-/// Where it is unpacked it stays below its folder.
+/// Whether a file of this name stays inside the bundle's folder when it is unpacked.
 fn is_good_name(name: &str) -> bool {
     let is_good = |part: &str| {
         !part.is_empty()
@@ -116,15 +127,15 @@ fn is_good_name(name: &str) -> bool {
 }
 
 struct Bundle {
-    /// Of the folder that it unpacks to.
+    /// Name of the folder that the archive unpacks to.
     name: String,
     /// Unix seconds.
     made_at: u64,
-    /// By path under the folder.
+    /// Files by their path in that folder.
     files: Files,
-    /// Ids of the nodes in it.
+    /// Ids of the nodes in the bundle.
     asked: BTreeSet<u64>,
-    /// Ids of the members that one of them knows.
+    /// Ids of all members that those nodes know of.
     members: BTreeSet<u64>,
 }
 
@@ -141,7 +152,7 @@ impl Bundle {
             if let Some(name) = status["cluster_name"].as_str().filter(|name| !name.is_empty() && is_good_name(name)) {
                 cluster = format!("-{name}");
             }
-            // One that was named twice is in it once.
+            // A node that was listed twice is included once.
             if bundle.asked.insert(id) {
                 bundle.files.extend(files.into_iter().map(|(name, content)| (format!("node-{id}/{name}"), content)));
             }
@@ -154,7 +165,7 @@ impl Bundle {
     }
 
     fn manifest(&self, global: &Global, args: &BundleArgs, silent: &[(String, Failure)], time: &str) -> Value {
-        // By their place in --admin: the addresses are not for everybody.
+        // Identify nodes by their position in --admin, because addresses are redacted.
         let place = |address: &String| global.admin.iter().position(|known| known == address).map_or(0, |at| at + 1);
         let told = silent.iter().map(|(address, failure)| {
             let (place, message) = (place(address), &failure.message);
@@ -175,7 +186,7 @@ impl Bundle {
         })
     }
 
-    /// Bytes of the file. It is the caller's alone to read, and was not there before.
+    /// Writes a new file that only its owner can read, and returns its size in bytes.
     fn write(&self, path: &Path) -> io::Result<usize> {
         let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
         for (name, content) in &self.files {
@@ -194,7 +205,7 @@ impl Bundle {
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> Failure {
-    let next = "name another file with --file";
+    let next = "specify another file with --file";
     Failure::new(Code::Failed, format!("cannot write {}: {error}", path.display()), next)
 }
 
@@ -211,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_never_unpacked_outside_of_its_folder() {
+    fn rejects_names_that_escape_the_folder() {
         for good in ["status.json", "rocksdb/log.LOG", "machine/pressure-cpu.txt"] {
             assert!(is_good_name(good), "{good}");
         }

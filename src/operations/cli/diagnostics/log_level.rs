@@ -1,4 +1,4 @@
-//! `log-level show|set|reset`: what the logs of running nodes let through. A change ends by itself.
+//! `log-level show|set|reset`: log filters of running nodes. An override expires automatically.
 
 use std::time::Duration;
 
@@ -17,19 +17,20 @@ use crate::proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LogLevelCommand {
-    /// What each node's log lets through now, and when it goes back to what is configured
+    /// Show each node's log filter, and when it reverts to the configured one
     Show,
-    /// Let other lines through for a time, on each node that --admin names
+    /// Override the log filter temporarily on each node in --admin
     Set(SetArgs),
-    /// As configured again, at once
+    /// Restore the configured log filter now
     Reset,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SetArgs {
-    /// off, error, warn, info, debug or trace for stampede's own lines; `debug,openraft=info` also hears a library
+    /// Level for stampede's own lines: off, error, warn, info, debug or trace; add libraries as in
+    /// `debug,openraft=info`
     filter: LogFilter,
-    /// How long; then the log is as configured again
+    /// How long the override lasts before the configured filter returns
     #[arg(long = "for", value_name = "DURATION", default_value = "10m", value_parser = parse_for)]
     within: Duration,
 }
@@ -62,24 +63,26 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
     Ok(())
 }
 
-/// Asks one node, or tells it. Both may be done again.
+/// Gets or sets the filter of one node. Both calls are safe to retry.
 async fn ask(global: &Global, address: &str, set: Option<&SetLogLevelRequest>) -> Result<LogLevel, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let level = match set {
         None => {
-            let call = Call::read("asking for the log's level");
+            let call = Call::read("reading the log level");
             let got = servers
                 .call(&call, async |to| Client::new(to.channel()).get_log_level(to.request(GetLogLevelRequest {})).await);
             got.await?.level
         }
         Some(message) => {
-            let call = Call::write("setting the log's level", "stampede log-level show", "the same command");
+            let call = Call::write("setting the log level", "stampede log-level show", "the same command");
             let set =
                 servers.call(&call, async |to| Client::new(to.channel()).set_log_level(to.request(message.clone())).await);
             set.await?.level
         }
     };
-    level.ok_or_else(|| Failure::new(Code::Failed, format!("{address} told no level"), "has it the same version?"))
+    level.ok_or_else(|| {
+        Failure::new(Code::Failed, format!("{address} returned no log level"), "check that the node runs the same version")
+    })
 }
 
 fn describe(address: &str, level: &LogLevel) -> Record {

@@ -1,4 +1,4 @@
-//! `events`: what happens to the ledger, as it happens.
+//! `events`: follows the ledger's event stream.
 
 use std::io;
 use std::str::FromStr;
@@ -21,21 +21,21 @@ use crate::proto::admin::{LedgerEntry, WatchLedgerRequest, WatchLedgerResponse};
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {
-    /// Where to begin: `next` of the last line that was read goes on behind it, with no event twice and none left out, and is
-    /// refused where the ledger has another history. A log index alone is its first event
+    /// Where to start: a log index, or the `next` value of the last line read. A `next` value
+    /// resumes without duplicates or gaps, and is refused if the ledger has a different history
     #[arg(long, value_name = "NEXT", default_value = "0")]
     from: Position,
-    /// End after so many events
+    /// Exit after this many events
     #[arg(long, value_name = "COUNT")]
     limit: Option<u64>,
 }
 
-/// Behind so many events of the log entry.
+/// Resume position: a log entry, and the number of its events that were already read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Position {
     log_index: u64,
     events: usize,
-    /// The name of the entry's audit record: another history has another there.
+    /// Hash of the entry's audit record, which identifies the history.
     record: Option<[u8; 32]>,
 }
 
@@ -49,15 +49,17 @@ impl FromStr for Position {
         let record = parts.next().map(<[u8; 32]>::from_hex).transpose();
         match (log_index, events, record) {
             (Some(log_index), Some(events), Ok(record)) => Ok(Self { log_index, events, record }),
-            _ => Err("must be a log index, or `next` of a line, whole or without its last part".to_owned()),
+            _ => Err("must be a log index, or the `next` value of a line, with or without its last part".to_owned()),
         }
     }
 }
 
-/// One JSON object a line, whatever `--output` says: a table has an end. Goes on at the next server when one ends.
+/// Prints one JSON object per line regardless of `--output`, because a table cannot be endless.
+/// Resumes at any available server when a stream ends.
 pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure> {
     if let Some(record) = args.from.record {
-        // Only who goes on behind the entry is told whether it is the same. It is read again all the same: some of its events may be new.
+        // The server checks the hash only for a watch that starts after the entry. The entry is
+        // then read anyway, because some of its events may be unread.
         let behind = WatchLedgerRequest { from_index: args.from.log_index.saturating_add(1), after: record.to_vec() };
         watch(global, &behind).await?;
     }
@@ -65,11 +67,11 @@ pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure
     let mut left = args.limit.unwrap_or(u64::MAX);
     while left > 0 {
         let mut answers = watch(global, &next).await.map_err(|failure| match next.from_index > args.from.log_index {
-            true => Failure { next: "go on with `next` of the last line that was read: --from NEXT".to_owned(), ..failure },
+            true => Failure { next: "resume with the `next` value of the last line read: --from NEXT".to_owned(), ..failure },
             false => failure,
         })?;
         if print_until_broken_off(&mut answers, args.from, &mut next, &mut left).await.is_err() {
-            // Nobody reads on (`| head`): that is no error of ours.
+            // The reader has closed the pipe (`| head`), which is not an error.
             return Ok(());
         }
     }
@@ -90,7 +92,7 @@ async fn print_until_broken_off(
     left: &mut u64,
 ) -> io::Result<()> {
     loop {
-        // Marks come all the time: without one the server is gone.
+        // The server sends progress messages regularly, so silence means that it is gone.
         let Ok(answer) = timeout(3 * WATCH_PROGRESS_INTERVAL, answers.message()).await else { return Ok(()) };
         match answer {
             Ok(Some(answer)) => {
@@ -107,14 +109,14 @@ async fn print_until_broken_off(
             }
             Ok(None) => return Ok(()),
             Err(status) => {
-                eprintln!("broken off at log index {}: {}", next.from_index, status.message());
+                eprintln!("stream interrupted at log index {}: {}", next.from_index, status.message());
                 return Ok(());
             }
         }
     }
 }
 
-/// Those behind `from`. `record`: the name of the entry's audit record.
+/// Renders the entry's events after `from`. `record` is the hash of the entry's audit record.
 fn lines(entry: &LedgerEntry, record: &[u8], from: Position) -> impl Iterator<Item = Value> {
     let record = hex::encode(record);
     let known = if entry.log_index == from.log_index { from.events } else { 0 };
@@ -180,7 +182,7 @@ mod tests {
     use crate::proto::admin::{LedgerEvent, OrderEnded};
 
     fn expired(orders: &[&str]) -> LedgerEntry {
-        // All of one command: their offset does not tell them apart.
+        // All events come from one command, so they have the same offset.
         let event = |order_id: &&str| {
             let event = Event::OrderExpired(OrderEnded { order_id: (*order_id).to_owned() });
             LedgerEvent { offset: 0, event: Some(event) }
@@ -189,16 +191,16 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_goes_on_behind_any_line_also_in_the_middle_of_an_entry() {
+    fn resumes_after_any_line_even_within_an_entry() {
         let entry = expired(&["a", "b", "c"]);
         let read = |from: &str| lines(&entry, &[7; 32], from.parse().unwrap()).collect::<Vec<_>>();
         let all = read("812");
         assert_eq!(all.len(), 3);
         for (known, line) in (1..).zip(&all) {
-            assert_eq!(read(line["next"].as_str().unwrap()), all[known..], "behind {line}");
+            assert_eq!(read(line["next"].as_str().unwrap()), all[known..], "after {line}");
         }
-        assert_eq!(read("811.2"), all, "known were events of another entry");
-        assert_eq!(read("812.1"), all[1..], "of whatever history");
+        assert_eq!(read("811.2"), all, "the count refers to another entry");
+        assert_eq!(read("812.1"), all[1..], "the hash is optional");
         for bad in ["", "812.", ".1", "812.1.", "812.1.2", "-1", "now"] {
             assert!(bad.parse::<Position>().is_err(), "{bad}");
         }

@@ -1,4 +1,4 @@
-//! `order list`, `payment list`: everything that fits a filter, as of one moment.
+//! `order list` and `payment list`: filtered lists from one snapshot of the ledger.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -21,7 +21,7 @@ use crate::proto::v1::{Order, OrderState, ReadMark};
 
 #[derive(Debug, Args)]
 pub(crate) struct OrdersArgs {
-    /// Only orders in this state; may be given several times
+    /// Only orders in this state; may be repeated
     #[arg(long)]
     state: Vec<OrderStateArg>,
     /// Only orders of this account
@@ -33,10 +33,10 @@ pub(crate) struct OrdersArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct PaymentsArgs {
-    /// Only payments in this state; may be given several times
+    /// Only payments in this state; may be repeated
     #[arg(long)]
     state: Vec<PaymentStateArg>,
-    /// Only payments of this gateway
+    /// Only payments through this gateway
     #[arg(long)]
     gateway: Option<String>,
     /// Only payments for orders of this account
@@ -48,13 +48,13 @@ pub(crate) struct PaymentsArgs {
 
 #[derive(Debug, Args)]
 struct Common {
-    /// From this time on: 2024-09-02 or 2024-09-02T07:00:00Z, both UTC, or Unix milliseconds
+    /// Start time, inclusive: 2024-09-02 or 2024-09-02T07:00:00Z (both UTC), or Unix milliseconds
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     from: Option<i64>,
-    /// Before this time
+    /// End time, exclusive
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     until: Option<i64>,
-    /// At most so many; all if not given
+    /// Maximum number of records; unlimited by default
     #[arg(long, value_name = "COUNT")]
     limit: Option<u32>,
 }
@@ -71,19 +71,21 @@ enum OrderStateArg {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum PaymentStateArg {
-    /// It stands for issued stamps
+    /// The payment backs issued stamps
     Applied,
-    /// Owed back, and not paid out yet
+    /// A refund is due and has not been paid out
     #[value(alias = "refund_due")]
     RefundDue,
-    /// Paid back
+    /// The refund was paid out
     Refunded,
 }
 
-/// Those of 13 digits, the years 2001 to 2286. Other numbers are Unix seconds, or dates: 20240902, 202409020700, 20240902070000.
+/// Numbers of 13 digits, which cover the years 2001 to 2286. Other numbers are probably Unix
+/// seconds or dates, such as 20240902, 202409020700 or 20240902070000.
 const PLAUSIBLE_UNIX_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
 
-/// Unix milliseconds, from 1 on: 0 is no bound on the wire.
+/// Parses a time into Unix milliseconds. The result is positive, because the API treats 0 as
+/// unbounded.
 fn parse_time(text: &str) -> Result<i64, String> {
     let ms = match text.parse::<i64>() {
         Ok(ms) if PLAUSIBLE_UNIX_MS.contains(&ms) => ms,
@@ -91,10 +93,10 @@ fn parse_time(text: &str) -> Result<i64, String> {
         Err(_) => {
             let midnight = format!("{text}T00:00:00Z");
             let time = humantime::parse_rfc3339_weak(text).or_else(|error| {
-                humantime::parse_rfc3339(&midnight).map_err(|_| format!("must be such as 2024-09-02T07:00:00Z: {error}"))
+                humantime::parse_rfc3339(&midnight).map_err(|_| format!("must be a time such as 2024-09-02T07:00:00Z: {error}"))
             })?;
             let since = time.duration_since(SystemTime::UNIX_EPOCH).map_err(|_| "must be later than 1970".to_owned())?;
-            i64::try_from(since.as_millis()).map_err(|_| "is too late".to_owned())?
+            i64::try_from(since.as_millis()).map_err(|_| "is too far in the future".to_owned())?
         }
     };
     if ms > 0 { Ok(ms) } else { Err("must be later than 1970".to_owned()) }
@@ -158,7 +160,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     Ok(())
 }
 
-/// Of one state of the ledger, which the node keeps that gave the first page.
+/// Paged list, pinned to the node that served the first page and holds the snapshot.
 struct List {
     servers: Servers,
     call: Call,
@@ -207,18 +209,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_read_as_milliseconds_or_as_people_write_it() {
+    fn parses_milliseconds_dates_and_timestamps() {
         assert_eq!(parse_time("1725260400000"), Ok(1_725_260_400_000));
         assert_eq!(parse_time("2024-09-02T07:00:00Z"), Ok(1_725_260_400_000));
         assert_eq!(parse_time("2024-09-02"), Ok(1_725_235_200_000));
-        // The wire takes 0 for no bound: what was to be before 1970 would be everything.
+        // The API treats 0 as unbounded, so "before 1970" would match everything.
         for bad in ["yesterday", "2024-13-01", "0", "-1", "1970-01-01"] {
             assert!(parse_time(bad).is_err(), "{bad}");
         }
     }
 
     #[test]
-    fn a_date_without_dashes_or_a_count_of_seconds_is_not_taken_for_milliseconds() {
+    fn rejects_compact_dates_and_unix_seconds() {
         for bad in ["2024", "20240902", "202409020700", "20240902070000", "1725260400"] {
             assert!(parse_time(bad).is_err_and(|why| why.contains("2024-09-02")), "{bad}");
         }

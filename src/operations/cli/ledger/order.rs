@@ -1,6 +1,7 @@
 //! `order place|pay|get|cancel`.
 //!
-//! Ids are made here, before the first send, and told at once: whatever happens to the connection, the caller can ask.
+//! Ids are generated and printed before the first attempt, so the user can look up the outcome
+//! whatever happens to the connection.
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -19,71 +20,77 @@ use crate::proto::v1::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OrderCommand {
-    /// Order stamps: they are kept for the order until it is paid, or its time is up
+    /// Place an order, which reserves stamps until it is paid or expires
     Place(PlaceArgs),
-    /// Note that the money for an order came, which gives it its stamps
+    /// Record the payment for an order, which issues its stamps
     ///
-    /// The same command again, at any time, is the same payment and not a second one. Money that can bring no stamps (a second
-    /// payment, another amount, a cancelled order) is taken down, and owed back: see `stampede refund list`.
+    /// Repeating the command, at any time, never records a second payment. A payment that cannot
+    /// issue stamps (a second payment, a wrong amount, a cancelled order) is recorded as a refund
+    /// due: see `stampede refund list`.
     Pay(PayArgs),
-    /// All orders, or those that a filter names, by their id, as of one moment
+    /// List orders by id as of one moment, optionally filtered
     List(list::OrdersArgs),
-    /// One order: its state, what it costs, who paid it, and the codes of its stamps
+    /// Show an order's state, price, payment and stamp codes
     Get(GetArgs),
-    /// Give up an order that is not paid yet; its stamps are free for others
+    /// Cancel an unpaid order and release its stamps
     Cancel {
-        /// As `order place` told it
+        /// Order id, as printed by `order place`
         order_id: Uuid,
     },
-    /// Take back a paid order of which no stamp is used: says what is lost, and asks
+    /// Void a paid order whose stamps are unused; shows what is lost and asks for confirmation
     ///
-    /// Only a whole order, and only so long after its issue as the policy allows (`stampede settings get`). Its serial numbers
-    /// are void for ever. The policy says what part of the money is paid back; that part then stands in `stampede refund list`.
+    /// Only a whole order can be voided, and only within the policy's void window (`stampede
+    /// settings get`). Its serial numbers become permanently void. The policy sets the share that
+    /// is refunded, which then appears in `stampede refund list`.
     Void(void::VoidArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct PlaceArgs {
-    /// Code of the series that the stamps are of, such as CPN: see `stampede series list`
+    /// Series code, such as CPN: see `stampede series list`
     #[arg(long)]
     series: String,
-    /// How many stamps
+    /// Number of stamps
     #[arg(long, default_value_t = 1)]
     quantity: u32,
-    /// Who buys: an opaque id, never a person's name or number
+    /// Opaque id of the buyer, never a person's name or number
     #[arg(long, default_value = "cli")]
     account: String,
-    /// Id of the order, a UUID; made if not given. With the same id the same again is one order, not a second
+    /// Order id, a UUID; generated if omitted. Repeating the command with the same id does not
+    /// place a second order
     #[arg(long)]
     order_id: Option<Uuid>,
 }
 
-/// The gateway of money that came through none.
+/// Gateway name for money that did not come through a gateway.
 const MANUAL: &str = "manual";
 
 #[derive(Debug, Args)]
 pub(crate) struct PayArgs {
-    /// As `order place` told it
+    /// Order id, as printed by `order place`
     order_id: Uuid,
-    /// What came, in whole rupiah; what the order costs if not given
+    /// Amount received, in whole rupiah; defaults to the order's price
     #[arg(long, value_name = "RUPIAH")]
     amount_idr: Option<i64>,
-    /// Who took the money, such as midtrans; `manual` if it came through no gateway. It must be said: a gateway may yet tell of what
-    /// it took, and under another name that is a second payment, which is owed back
+    /// Gateway that took the money, such as midtrans, or `manual` if there was none. Required: the
+    /// gateway may still report the payment, and under a different name it would count as a second
+    /// payment and become a refund due
     #[arg(long)]
     gateway: Option<String>,
-    /// What the gateway's notices name the payment, as `payment` of the log line `webhook_notice` has it: the same id is the same
-    /// payment. Midtrans' is the merchant's `order_id`, not Midtrans' `transaction_id`. Only of `manual` it can be left out, and is
-    /// the order's id then, so that an order has one such payment; money that came a second time needs an id of its own
+    /// The payment's id in the gateway's notifications, as in the `payment` field of the
+    /// `webhook_notice` log line. The same id means the same payment. For Midtrans it is the
+    /// merchant's `order_id`, not Midtrans' `transaction_id`. Optional only with `manual`, where it
+    /// defaults to the order id, so that an order has one such payment; money received a second
+    /// time needs its own id
     #[arg(long)]
     payment_id: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct GetArgs {
-    /// As `order place` told it
+    /// Order id, as printed by `order place`
     order_id: Uuid,
-    /// What the asked node has applied, at once, even without a leader
+    /// Read the node's local state, which may be stale; responds at once, even without a leader
     #[arg(long)]
     stale: bool,
 }
@@ -131,9 +138,9 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
 async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     let Some(gateway) = args.gateway.filter(|gateway| gateway == MANUAL || args.payment_id.is_some()) else {
         let message =
-            "the payment has no name, and would count twice if its gateway told of it under another: nothing was changed";
+            "the payment lacks a gateway or id, and would count twice if its gateway reported it: nothing was changed";
         let next =
-            "add --gateway and --payment-id, as the gateway's notices name it; or --gateway manual, if it came through none";
+            "add --gateway and --payment-id, as in the gateway's notifications, or --gateway manual if there was no gateway";
         return Err(Failure::new(Code::Usage, message, next));
     };
     let (payment_id, amount_idr) = match (args.payment_id, args.amount_idr) {
@@ -160,7 +167,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
         .await?;
     let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
     if outcome != PaymentOutcome::Applied {
-        eprintln!("it brings no stamps, and is owed back: `stampede payment get {gateway}/{payment_id}` says why");
+        eprintln!("no stamps were issued and a refund is due: `stampede payment get {gateway}/{payment_id}` shows why");
     }
     let mut record = vec![
         ("order_id", json!(args.order_id.to_string())),
@@ -173,15 +180,16 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     Ok(record)
 }
 
-/// The id of a payment by hand that was given none.
+/// Returns the default id of a manual payment.
 ///
 /// # Errors
-/// Another payment has paid the order: this one would be a second.
+/// Fails if another payment has already paid the order, because this one would be a second.
 fn only_payment(order: &Order) -> Result<String, Failure> {
     match &order.paid_by {
         Some(other) if (other.gateway.as_str(), &other.payment_id) != (MANUAL, &order.order_id) => {
-            let message = format!("the order is paid already, by {}/{}: nothing was changed", other.gateway, other.payment_id);
-            let next = "if money came a second time, name that payment with --gateway and --payment-id: it is then owed back";
+            let message = format!("the order was already paid by {}/{}: nothing was changed", other.gateway, other.payment_id);
+            let next =
+                "if money was received twice, record it with its own --gateway and --payment-id: it becomes a refund due";
             Err(Failure::new(Code::RefusedForSafety, message, next))
         }
         _ => Ok(order.order_id.clone()),
@@ -245,7 +253,7 @@ pub(crate) fn describe_receipt(receipt: Option<Receipt>) -> Record {
     ]
 }
 
-/// `ORDER_STATE_ISSUED` is `issued`.
+/// Shortens an enum name: `ORDER_STATE_ISSUED` becomes `issued`.
 pub(crate) fn short_name(name: &str, prefix: &str) -> Value {
     json!(name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase())
 }
@@ -256,14 +264,14 @@ mod tests {
     use crate::proto::v1::PaymentName;
 
     #[test]
-    fn an_order_has_one_payment_by_hand_and_none_beside_another() {
+    fn default_manual_payment_id_never_makes_a_second_payment() {
         let paid_by = |gateway: &str, payment_id: &str| {
             let name = PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
             only_payment(&Order { order_id: "an-order".to_owned(), paid_by: Some(name), ..Order::default() })
         };
         let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
         assert_eq!(only_payment(&waits), Ok("an-order".to_owned()));
-        assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "the same again");
+        assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "a repeat");
         for (gateway, payment_id) in [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")] {
             assert_eq!(paid_by(gateway, payment_id).unwrap_err().code, Code::RefusedForSafety, "{gateway}/{payment_id}");
         }

@@ -1,4 +1,4 @@
-//! `payment get|list`: what became of money that came.
+//! `payment get|list`: recorded payments and their outcomes.
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -13,22 +13,22 @@ use crate::proto::v1::{GetPaymentRequest, Payment, RefundReason};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PaymentCommand {
-    /// One payment: which order it is for, and whether that has its stamps or the money is owed back, and why
+    /// Show a payment, its order, and whether it issued stamps or why a refund is due
     Get(PaymentArgs),
-    /// All payments, or those that a filter names, and what became of them; by gateway and id, as of one moment
+    /// List payments and their outcomes by gateway and id as of one moment, optionally filtered
     List(list::PaymentsArgs),
 }
 
-/// A payment by its name, which the lists show as one word.
+/// Arguments that identify a payment.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct PaymentArgs {
-    /// The gateway and its id of the payment, as two words, or as one with a slash, as lists show it: midtrans/p-1
+    /// Gateway and payment id, as two arguments or joined by a slash as in lists: midtrans/p-1
     #[arg(value_names = ["GATEWAY", "PAYMENT_ID"], num_args = 1..=2, required = true)]
     payment: Vec<String>,
 }
 
 impl PaymentArgs {
-    /// Gateway and payment id. What is missing is left empty: the node says what it must be.
+    /// Returns the gateway and payment id. A missing part is left empty, for the node to reject.
     pub(crate) fn name(&self) -> (String, String) {
         let name = self.payment.join("/");
         let (gateway, payment_id) = name.split_once('/').unwrap_or((&name, ""));
@@ -66,7 +66,7 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
 
 pub(crate) const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "recorded_at_ms", "state", "refund_idr", "reason"];
 
-/// `state` in the words that `--state` takes.
+/// Builds a payment's output record. `state` uses the values that `--state` accepts.
 pub(crate) fn describe(format: Format, payment: Payment) -> Record {
     let name = payment.name.unwrap_or_default();
     let refund = payment.refund.as_ref();
@@ -86,20 +86,20 @@ pub(crate) fn describe(format: Format, payment: Payment) -> Record {
     ]
 }
 
-/// Why money is owed back: a sentence for people, for programs the name that the metrics have.
+/// Formats a refund reason: a sentence in a table, otherwise the label value that the metrics use.
 pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
     if format != Format::Table {
         return super::order::short_name(reason.as_str_name(), "REFUND_REASON_");
     }
     json!(match reason {
-        RefundReason::Unspecified => "unknown to this program: it is older than the nodes",
-        RefundReason::OrderUnknown => "there is no such order",
-        RefundReason::OrderCancelled => "the order was cancelled before the money came",
-        RefundReason::OrderVoided => "the order was given back before this money came",
-        RefundReason::AlreadyPaid => "the order was paid already",
-        RefundReason::WrongAmount => "the amount is not the price of the order",
+        RefundReason::Unspecified => "unknown reason: this program is older than the nodes",
+        RefundReason::OrderUnknown => "the order does not exist",
+        RefundReason::OrderCancelled => "the order was cancelled before the payment arrived",
+        RefundReason::OrderVoided => "the order was voided before the payment arrived",
+        RefundReason::AlreadyPaid => "the order was already paid",
+        RefundReason::WrongAmount => "the amount differs from the order's price",
         RefundReason::NoStock => "the order was paid too late, and no stamps were left",
-        RefundReason::Void => "the buyer gave the order back",
+        RefundReason::Void => "the buyer voided the order",
     })
 }
 
@@ -109,7 +109,7 @@ mod tests {
     use crate::domain;
 
     #[test]
-    fn a_payment_is_named_by_two_words_or_as_lists_show_it() {
+    fn accepts_two_arguments_or_slash_form() {
         let name = |words: &[&str]| PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name();
         let expected = ("midtrans".to_owned(), "p-1".to_owned());
         assert_eq!((name(&["midtrans", "p-1"]), name(&["midtrans/p-1"])), (expected.clone(), expected));
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_are_told_the_reason_by_the_name_that_the_metrics_have_and_people_in_words() {
+    fn reason_is_metric_label_in_json_and_sentence_in_table() {
         let on_the_wire = (1..).map_while(|number| RefundReason::try_from(number).ok());
         let names: Vec<_> = on_the_wire.clone().map(|known| reason(Format::Json, known)).collect();
         assert_eq!(names, domain::RefundReason::ALL.map(|reason| json!(reason.name())));

@@ -1,4 +1,4 @@
-//! `refund list|settle`: which payments have no stamps, and why; and that the money went back.
+//! `refund list|settle`: lists the refunds due, and records that they were paid out.
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -16,19 +16,20 @@ use crate::proto::v1::Refund;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RefundCommand {
-    /// Which payments have no stamps, and why: what is owed back and not paid out yet, oldest first, and the sum of it
+    /// List the refunds due, oldest first, with their reasons and total
     ///
-    /// Before paying back for "no such order", find the payment and its amount in the gateway's books: a signed notice can be
-    /// altered into one of such an order, for which no money came.
+    /// Before refunding a payment whose order does not exist, confirm the payment and its amount in
+    /// the gateway's books. A signed notification can be altered to name such an order, although no
+    /// money was received for it.
     List {
-        /// At most so many; all if not given
+        /// Maximum number of refunds; unlimited by default
         #[arg(long, value_name = "COUNT")]
         limit: Option<u32>,
     },
-    /// Note that a refund was paid out: it is then owed no more
+    /// Record that a refund was paid out, so that it is no longer due
     ///
-    /// This moves no money: pay it out first. The same command again changes nothing; with another reference it is refused, because
-    /// the money may have gone back twice.
+    /// This moves no money: pay the refund out first. Repeating the command changes nothing. With a
+    /// different reference it is refused, because the refund may have been paid twice.
     Settle(SettleArgs),
 }
 
@@ -36,10 +37,10 @@ pub(crate) enum RefundCommand {
 pub(crate) struct SettleArgs {
     #[command(flatten)]
     payment: PaymentArgs,
-    /// What was paid out, in whole rupiah: it must be what is owed
+    /// Amount paid out, in whole rupiah; must equal the refund due
     #[arg(long, value_name = "RUPIAH")]
     amount_idr: i64,
-    /// The transfer's name in the books of whoever paid it out: never a person's name or account number
+    /// Reference of the transfer in the payer's books, never a person's name or account number
     #[arg(long)]
     reference: String,
 }
@@ -54,22 +55,22 @@ pub(crate) async fn run(global: &Global, command: RefundCommand) -> Result<(), F
 }
 
 async fn list(global: &Global, limit: Option<u32>) -> Result<(), Failure> {
-    let (call, servers) = (Call::read("listing what is owed back"), global.admins());
+    let (call, servers) = (Call::read("listing the refunds due"), global.admins());
     let (mut left, mut sum) = (limit.map_or(usize::MAX, |limit| limit as usize), 0_i64);
     let page = async |page_token| {
         let message = ListRefundsDueRequest { page_size: page_size(limit), page_token };
         let page = servers
             .call(&call, async |to| Client::new(to.channel()).list_refunds_due(to.request(message.clone())).await)
             .await?;
-        // The one that only shows that there are more is not printed.
+        // Leave out the extra record that is fetched only to detect that there are more.
         sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
         left = left.saturating_sub(page.refunds.len());
         let records = page.refunds.into_iter().map(|refund| describe(global.output, refund)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let Some(printed) = pages::print(global.output, &COLUMNS, limit, page).await? else { return Ok(()) };
-    let more = if printed.are_more { "; these are the oldest, there are more" } else { "" };
-    eprintln!("payments owed back: {}, together {}{more}", printed.records, rupiah(sum));
+    let more = if printed.are_more { "; these are the oldest, and there are more" } else { "" };
+    eprintln!("refunds due: {}, total {}{more}", printed.records, rupiah(sum));
     Ok(())
 }
 

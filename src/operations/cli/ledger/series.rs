@@ -1,4 +1,4 @@
-//! `series open|list`.
+//! `series open|list`: series of serial numbers.
 
 use std::time::Duration;
 
@@ -15,26 +15,26 @@ use crate::proto::admin::{ListSeriesRequest, OpenSeriesRequest};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {
-    /// Open a series of serial numbers, from which stamps are sold; the same again changes nothing
+    /// Open a series of serial numbers to sell stamps from; repeating the command changes nothing
     Open(OpenArgs),
-    /// All series, and how many stamps of each are sold, reserved and left
+    /// List all series with their issued, voided, reserved and free stamps
     List,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct OpenArgs {
-    /// Three characters of 0-9 A-Z without I L O U
+    /// Series code: three characters of 0-9 and A-Z, without I, L, O and U
     code: String,
-    /// How many stamps
+    /// Number of stamps
     #[arg(long)]
     capacity: u64,
-    /// The first serial number
+    /// First serial number
     #[arg(long, default_value_t = 0)]
     first_number: u64,
-    /// What one stamp costs, in whole rupiah
+    /// Price of one stamp, in whole rupiah
     #[arg(long, value_name = "RUPIAH", default_value_t = 10_000)]
     face_value: i64,
-    /// How long an order waits for its payment
+    /// Time that an order has to be paid before it expires
     #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = humantime::parse_duration)]
     payment_window: Duration,
 }

@@ -1,5 +1,5 @@
-//! `settings get|set`: what is the same on all nodes, because it is replicated. (What is of one node stands in its files:
-//! `config`.)
+//! `settings get|set`: replicated settings, which are the same on all nodes. Per-node settings are
+//! in the configuration files; see `config`.
 
 use std::time::Duration;
 
@@ -16,24 +16,25 @@ use crate::proto::admin::{GetPolicyRequest, Policy, SetPolicyRequest};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingsCommand {
-    /// The policy in force: what a void gives back, and until when
+    /// Show the current void policy: the refund percentage and the void window
     Get,
-    /// Set the policy for voids from now on; what is not given stays as it is
+    /// Change the policy for future voids; omitted values stay unchanged
     ///
-    /// What is owed back already stays as it is.
+    /// Refunds that are already due do not change.
     Set(SetArgs),
 }
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]
 pub(crate) struct SetArgs {
-    /// What a void gives back of what was paid, in percent
+    /// Percentage of the payment that a void refunds
     #[arg(long, value_name = "PERCENT")]
     void_refund_percent: Option<u32>,
-    /// How long after its issue an order may be voided, such as 3days
+    /// Time after issue during which an order can be voided, such as 3days
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     void_window: Option<Duration>,
-    /// Version that this one makes; the next one if not given. Give the same again, with the same terms, to repeat it safely
+    /// Policy version to create; defaults to the next one. To retry safely, pass the same version
+    /// and terms
     #[arg(long, requires_all = ["void_refund_percent", "void_window"])]
     version: Option<u32>,
 }

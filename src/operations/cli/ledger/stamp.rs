@@ -1,4 +1,4 @@
-//! `stamp apply|get|verify`: put a stamp on a document; what became of a stamp, and is this code one of ours?
+//! `stamp apply|get|verify`: stamps a document, looks up a stamp, and verifies a code.
 
 use std::path::{Path, PathBuf};
 
@@ -17,38 +17,39 @@ use crate::proto::v1::{SerialStatus, StampDocumentRequest, VerifySerialRequest, 
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StampCommand {
-    /// Put the order's next unused stamp on a document; the same document again gets the same stamp
+    /// Put the order's next unused stamp on a document; the same document always gets the same
+    /// stamp
     #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
     Apply {
-        /// As `order place` told it
+        /// Order id, as printed by `order place`
         order_id: Uuid,
         #[command(flatten)]
         document: Document,
     },
-    /// What became of a stamp: its order, and when it was issued, stamped or voided
+    /// Show a stamp's order, and when it was issued, stamped or voided
     ///
-    /// Exit code 7 if it was never issued.
+    /// Exits with 7 if the stamp was never issued.
     Get {
-        /// 22 characters, as printed
+        /// Printed code of the stamp: 22 characters
         code: String,
     },
-    /// Whether a code is genuine and its stamp good, and with a document whether it is on that document
+    /// Verify that a code is genuine and valid and, given a document, that the stamp is on it
     ///
-    /// Tells forged, unknown, issued, stamped and voided codes apart. Exit code 12 unless the stamp is issued or stamped; with a
-    /// document, unless it is on it.
+    /// Distinguishes forged, unknown, issued, stamped and voided codes. Exits with 12 unless the
+    /// stamp is issued or stamped or, given a document, unless it is on that document.
     Verify {
-        /// 22 characters, as printed
+        /// Printed code of the stamp: 22 characters
         code: String,
         #[command(flatten)]
         document: Document,
     },
 }
 
-/// The document never leaves this machine: its digest does.
+/// Document to stamp or verify. Only its digest leaves this machine.
 #[derive(Debug, Clone, Args)]
 #[group(multiple = false)]
 pub(crate) struct Document {
-    /// The document, whose SHA-256 is made here
+    /// Document file; its SHA-256 is computed locally
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     /// SHA-256 of the document: 64 hexadecimal digits
@@ -65,7 +66,7 @@ fn parse_sha256(text: &str) -> Result<Sha256Digest, String> {
 }
 
 impl Document {
-    /// None if no document is named.
+    /// Returns `None` if no document was given.
     fn digest(&self) -> Result<Option<Sha256Digest>, Failure> {
         match (&self.file, self.sha256) {
             (_, Some(digest)) => Ok(Some(digest)),
@@ -77,7 +78,7 @@ impl Document {
 
 fn digest_of(path: &Path) -> Result<Sha256Digest, Failure> {
     let unreadable = |error: std::io::Error| {
-        Failure::new(Code::Failed, format!("cannot read {}: {error}", path.display()), "name a file that can be read")
+        Failure::new(Code::Failed, format!("cannot read {}: {error}", path.display()), "specify a readable file")
     };
     let mut hasher = Sha256::new();
     let mut file = std::fs::File::open(path).map_err(unreadable)?;
@@ -88,7 +89,7 @@ fn digest_of(path: &Path) -> Result<Sha256Digest, Failure> {
 pub(crate) async fn run(global: &Global, command: StampCommand) -> Result<(), Failure> {
     match command {
         StampCommand::Apply { order_id, document } => {
-            let digest = document.digest()?.expect("the group is required");
+            let digest = document.digest()?.expect("clap requires --file or --sha256");
             apply(global, order_id, digest).await
         }
         StampCommand::Get { code } => get(global, code).await,
@@ -98,7 +99,7 @@ pub(crate) async fn run(global: &Global, command: StampCommand) -> Result<(), Fa
 
 async fn apply(global: &Global, order_id: Uuid, document: Sha256Digest) -> Result<(), Failure> {
     let again = format!("stampede stamp apply {order_id} --sha256 {}", hex::encode(document));
-    // The same command is also how to ask: it has no second effect.
+    // The command is idempotent, so repeating it is also the way to check the outcome.
     let call = Call::write("stamping the document", again.clone(), again);
     let message = StampDocumentRequest { order_id: order_id.to_string(), document_sha256: document.to_vec() };
     let stamped = global
@@ -134,13 +135,13 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
     Ok(())
 }
 
-const NEVER_GIVEN_OUT: &str = "the code was never given out by this system";
-const READ_AGAIN: &str = "read the code again, character by character";
+const NEVER_GIVEN_OUT: &str = "this system never issued the code";
+const READ_AGAIN: &str = "check the code character by character";
 
 async fn ask(global: &Global, code: &str, document: Option<Sha256Digest>) -> Result<VerifySerialResponse, Failure> {
     let document_sha256 = document.map_or_else(Vec::new, |digest| digest.to_vec());
     let message = VerifySerialRequest { code: code.to_owned(), document_sha256, ..VerifySerialRequest::default() };
-    let call = Call::read("asking for the code");
+    let call = Call::read("looking up the code");
     global.servers().call(&call, async |to| Client::new(to.channel()).verify_serial(to.request(message.clone())).await).await
 }
 
@@ -167,14 +168,15 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
     let (message, next) = match (status, document.is_some()) {
         (SerialStatus::Issued, false) | (SerialStatus::Stamped, false) => return Ok(()),
         (SerialStatus::Stamped, true) if document_matches => return Ok(()),
-        (SerialStatus::Stamped, true) => {
-            ("the stamp is on another document", "is the file the very one that was stamped? Any change makes it another")
-        }
+        (SerialStatus::Stamped, true) => (
+            "the stamp is on another document",
+            "check that this is exactly the file that was stamped: any edit changes its hash",
+        ),
         (SerialStatus::Issued, true) => {
-            ("the stamp is issued, and on no document yet", "its order's next stamp is put on one with `stampede stamp apply`")
+            ("the stamp is issued, but not on a document yet", "use the order's next stamp with `stampede stamp apply`")
         }
         (SerialStatus::Voided, _) => {
-            ("the stamp was voided: it is good for no document", "its order was given back: see `stampede order get`")
+            ("the stamp is void, and not valid on any document", "its order was voided: see `stampede order get`")
         }
         (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", READ_AGAIN),
         _ => (NEVER_GIVEN_OUT, READ_AGAIN),
@@ -187,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_digest_has_64_hexadecimal_digits() {
+    fn digest_needs_64_hex_digits() {
         let text = "00ff".repeat(16);
         let digest = parse_sha256(&text).unwrap();
         assert_eq!((digest[0], digest[1], hex::encode(digest)), (0, 255, text.clone()));

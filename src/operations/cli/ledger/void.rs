@@ -1,4 +1,5 @@
-//! `order void`: what it takes cannot be given again, so it says what is lost, and asks.
+//! `order void`: a void is irreversible, so the command shows what is lost and asks for
+//! confirmation.
 
 use std::fmt;
 
@@ -20,12 +21,12 @@ use crate::transport::errors;
 
 #[derive(Debug, Args)]
 pub(crate) struct VoidArgs {
-    /// As `order place` told it
+    /// Order id, as printed by `order place`
     order_id: Uuid,
-    /// Say what would be lost, and change nothing
+    /// Show what would be lost, without changing anything
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask: for scripts
+    /// Skip the confirmation prompt, for scripts
     #[arg(long, conflicts_with = "dry_run")]
     yes: bool,
 }
@@ -36,7 +37,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);
     let got = order::get(global, order_id, false).await?;
     let (order, now) = (got.order.unwrap_or_default(), got.mark.unwrap_or_default().ledger_time_ms);
-    // Of one that is void already nothing more is lost: the ledger answers as it did the first time.
+    // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
         let policy = terms_of(&settings::get(global).await?)?;
         let loss = Loss::of(&order, &policy, now).map_err(|refusal| {
@@ -48,7 +49,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
             return Ok(loss.record());
         }
         if !args.yes {
-            agreed(output::ask("type yes to void it:").as_deref())?;
+            agreed(output::ask("type yes to void the order:").as_deref())?;
         }
     } else if args.dry_run {
         return Ok(vec![("order_id", json!(order.order_id)), ("outcome", json!("was voided before"))]);
@@ -64,29 +65,29 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     Ok(record)
 }
 
-/// None: nobody is there to answer.
+/// Checks the reply to the prompt, which is `None` if there is no terminal.
 fn agreed(answer: Option<&str>) -> Result<(), Failure> {
     let message = match answer {
         Some("yes") => return Ok(()),
-        Some(_) => "not agreed to: nothing was changed",
-        None => "this cannot be taken back, and nobody is there to ask: nothing was changed",
+        Some(_) => "not confirmed: nothing was changed",
+        None => "a void cannot be undone, and there is no terminal to confirm it on: nothing was changed",
     };
-    Err(Failure::new(Code::RefusedForSafety, message, "look with --dry-run; --yes voids it without a question"))
+    Err(Failure::new(Code::RefusedForSafety, message, "preview the void with --dry-run, or skip the prompt with --yes"))
 }
 
 fn terms_of(policy: &Policy) -> Result<PolicyTerms, Failure> {
-    // Version 0 is in force before any is set, and cannot be set: what counts here are its terms.
+    // Version 0, the default, is not valid in `PolicyTerms`. Only its terms matter here.
     PolicyTerms::new(policy.version.max(1), policy.void_refund_percent, policy.void_window_ms).map_err(|error| {
-        let message = format!("the policy in force is none that this program knows: {error}");
-        Failure::new(Code::Failed, message, "use the `stampede` of the nodes' version")
+        let message = format!("this program does not support the current policy: {error}");
+        Failure::new(Code::Failed, message, "use the same version of `stampede` as the nodes")
     })
 }
 
-/// What a void takes.
+/// Consequences of a void.
 #[derive(Debug, PartialEq, Eq)]
 struct Loss {
     order_id: String,
-    /// The payment, how much it was, and what of it goes back.
+    /// The payment, its amount, and the part that is refunded.
     paid_by: String,
     paid_idr: i64,
     refund_idr: i64,
@@ -94,13 +95,13 @@ struct Loss {
     series: String,
     first_number: u64,
     stamps: u32,
-    /// The policy allows it so long, Unix milliseconds.
+    /// End of the void window, in Unix milliseconds.
     until_ms: u64,
 }
 
 impl Loss {
     /// # Errors
-    /// Why the ledger would refuse it, if its clock stood still at `now_ms`.
+    /// Returns the refusal that the ledger would give at `now_ms`.
     fn of(order: &Order, policy: &PolicyTerms, now_ms: i64) -> Result<Self, Refusal> {
         let (Some(serials), OrderState::Issued) = (&order.serials, order.state()) else {
             return Err(Refusal::OrderNotIssued);
@@ -152,10 +153,10 @@ impl fmt::Display for Loss {
         let (paid, back, kept) = (rupiah(self.paid_idr), rupiah(self.refund_idr), rupiah(self.kept_idr()));
         let last = (self.first_number + u64::from(self.stamps)).saturating_sub(1);
         writeln!(f, "voiding order {}, paid with {paid} ({}):", self.order_id, self.paid_by)?;
-        writeln!(f, "  paid back by the policy: {back} ({} %)", self.percent)?;
-        writeln!(f, "  not paid back:           {kept}")?;
-        writeln!(f, "  void for ever:           numbers {} to {last} of series {}", self.first_number, self.series)?;
-        write!(f, "  can be done until:       {}", date(self.until_ms).unwrap_or_default())
+        writeln!(f, "  refunded:         {back} ({} %)", self.percent)?;
+        writeln!(f, "  not refunded:     {kept}")?;
+        writeln!(f, "  permanently void: numbers {} to {last} of series {}", self.first_number, self.series)?;
+        write!(f, "  voidable until:   {}", date(self.until_ms).unwrap_or_default())
     }
 }
 
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_paid_back_what_is_not_and_which_numbers_are_void_is_said() {
+    fn preview_shows_refund_loss_and_serials() {
         let told = Loss::of(&issued(), &policy(), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10,001 (midtrans/p-1)",
@@ -199,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_ledger_would_refuse_is_not_asked_about() {
+    fn predicts_the_ledgers_refusals() {
         let of = |order: Order, at| Loss::of(&order, &policy(), at).unwrap_err();
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
@@ -208,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn only_yes_is_yes() {
+    fn only_yes_confirms() {
         assert!(agreed(Some("yes")).is_ok());
         for other in [None, Some(""), Some("y"), Some("no")] {
             assert_eq!(agreed(other).unwrap_err().code, Code::RefusedForSafety, "{other:?}");

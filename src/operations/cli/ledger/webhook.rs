@@ -1,6 +1,7 @@
-//! `webhook replay`: sends notices of payment gateways that were kept while nobody could take them.
+//! `webhook replay`: resends payment gateway notifications that were saved during an outage.
 //!
-//! Safe to run again, and to stop half-way: a notice that was recorded is answered as `replayed` and changes nothing.
+//! The command is safe to interrupt and repeat: an already recorded notification returns `replayed`
+//! and changes nothing.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,13 +27,15 @@ use crate::operations::cli::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
-    /// Send the notices of a file, one after another, as the gateways would; one that was taken before changes nothing
+    /// Send the notifications in a file in order, as the gateways would; duplicates change nothing
     ///
-    /// Each line is shown with the name that the ledger has for its payment. Exit code 12 if one was not taken.
+    /// Prints each line's outcome and the name of its payment in the ledger. Exits with 12 if any
+    /// notification was rejected.
     Replay {
-        /// One JSON object a line, such as {"gateway":"midtrans","headers":{},"body":"<the body as it came>"}
+        /// File with one JSON object per line, such as
+        /// `{"gateway":"midtrans","headers":{},"body":"<original body>"}`
         file: PathBuf,
-        /// Webhook addresses of nodes, host:port separated by commas; one after another is asked
+        /// Webhook addresses of the nodes, as comma-separated host:port; tried in order
         #[arg(long, env = "STAMPEDE_WEBHOOK", default_value = "127.0.0.1:7702", value_delimiter = ',')]
         webhook: Vec<String>,
     },
@@ -47,11 +50,11 @@ struct Kept {
     body: String,
 }
 
-/// Of the connection that a notice came on, not of the notice.
+/// Headers that describe the original connection rather than the notification.
 const HEADERS_OF_THE_CONNECTION: [HeaderName; 5] =
     [header::HOST, header::CONNECTION, header::CONTENT_LENGTH, header::TRANSFER_ENCODING, header::EXPECT];
 
-/// A notice that can be sent, wherever to.
+/// Validated notification, ready to be sent to any node.
 struct Sendable {
     gateway: String,
     path: PathAndQuery,
@@ -61,16 +64,15 @@ struct Sendable {
 
 impl Sendable {
     /// # Errors
-    /// Says what can be in no request.
+    /// Describes the part that is not valid in an HTTP request.
     fn new(kept: Kept) -> Result<Self, String> {
         let path = format!("/v1/webhooks/{}", kept.gateway).parse();
-        let path = path.map_err(|_| format!("gateway {:?} can be in no path", kept.gateway))?;
+        let path = path.map_err(|_| format!("gateway {:?} is not valid in a URL path", kept.gateway))?;
         let mut headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
         for (name, value) in &kept.headers {
-            let known = HeaderName::from_bytes(name.as_bytes()).map_err(|_| format!("{name:?} can be no header's name"))?;
-            // Not shown: it may be a secret.
-            let value =
-                HeaderValue::from_str(value).map_err(|_| format!("the value of header {name:?} can be in no header"))?;
+            let known = HeaderName::from_bytes(name.as_bytes()).map_err(|_| format!("{name:?} is not a valid header name"))?;
+            // Do not show the value: it may be a secret.
+            let value = HeaderValue::from_str(value).map_err(|_| format!("header {name:?} has an invalid value"))?;
             if !HEADERS_OF_THE_CONNECTION.contains(&known) {
                 headers.insert(known, value);
             }
@@ -82,28 +84,28 @@ impl Sendable {
 pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
     let unreadable = |error: std::io::Error| {
-        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "name a file that can be read")
+        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
     let mut records = Vec::new();
     let ended = replay(global, &webhook, BufReader::new(File::open(&file).map_err(unreadable)?), &mut records).await;
-    // Also what was sent before something went wrong.
+    // Report what was sent even if an error followed.
     let (sent, not_taken) = (records.len(), records.iter().filter(|(is_taken, _)| !is_taken).count());
     let records = records.into_iter().map(|(_, record)| record).collect();
     output::print_records(global.output, &["line", "gateway", "status", "outcome", "payment", "message"], records);
-    eprintln!("{sent} notices sent, {not_taken} not taken");
+    eprintln!("{sent} notifications sent, {not_taken} rejected");
     ended?;
     if not_taken > 0 {
-        let message = format!("{not_taken} of {sent} notices were not taken");
+        let message = format!("{not_taken} of {sent} notifications were rejected");
         return Err(Failure::new(
             Code::VerificationFailed,
             message,
-            "look at their messages; run it again when they are mended",
+            "check their messages, fix the cause, and run the command again",
         ));
     }
     Ok(())
 }
 
-/// Adds each notice that was answered: whether it was taken, and what to show.
+/// Sends each notification, and appends to `records` whether it was accepted and its output row.
 async fn replay(
     global: &Global,
     webhook: &[String],
@@ -112,15 +114,15 @@ async fn replay(
 ) -> Result<(), Failure> {
     for (line, text) in (1..).zip(file.lines()) {
         let text = text.map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot read on behind line {line}: {error}"), "name a file that can be read")
+            Failure::new(Code::Failed, format!("cannot read line {line}: {error}"), "specify a readable file")
         })?;
         if text.trim().is_empty() {
             continue;
         }
         let kept = serde_json::from_str(&text).map_err(|error| error.to_string());
         let notice = kept.and_then(Sendable::new).map_err(|why| {
-            let message = format!("line {line} is no notice: {why}");
-            Failure::new(Code::Usage, message, "mend the line and run it again: what was sent before has no second effect")
+            let message = format!("line {line} is not a valid notification: {why}");
+            Failure::new(Code::Usage, message, "fix the line and run the command again: resending earlier lines has no effect")
         })?;
         let (status, answer) = send(global, webhook, &notice).await?;
         let record = vec![
@@ -136,7 +138,7 @@ async fn replay(
     Ok(())
 }
 
-/// Until a node has an answer other than "later", or the time is up.
+/// Retries until a node returns a status other than 503, or the timeout expires.
 async fn send(global: &Global, addresses: &[String], notice: &Sendable) -> Result<(StatusCode, Value), Failure> {
     let deadline = Instant::now() + global.timeout;
     let mut last = String::new();
@@ -146,13 +148,17 @@ async fn send(global: &Global, addresses: &[String], notice: &Sendable) -> Resul
                 Ok(Ok(Ok((StatusCode::SERVICE_UNAVAILABLE, answer)))) => last = format!("{address}: {answer}"),
                 Ok(Ok(Ok(answered))) => return Ok(answered),
                 Ok(Ok(Err(error))) => last = format!("{address}: {error}"),
-                Ok(Err(_)) => last = format!("{address}: no answer within {CLI_ATTEMPT_TIMEOUT:?}"),
+                Ok(Err(_)) => last = format!("{address}: no response within {CLI_ATTEMPT_TIMEOUT:?}"),
                 Err(_) => break,
             }
         }
         if Instant::now() + CLI_RETRY_PAUSE >= deadline {
-            let message = format!("no node took the notice within {:?}: {last}", global.timeout);
-            return Err(Failure::new(Code::Unreachable, message, "name nodes with --webhook, and run it again: it is safe"));
+            let message = format!("no node accepted the notification within {:?}: {last}", global.timeout);
+            return Err(Failure::new(
+                Code::Unreachable,
+                message,
+                "specify the nodes with --webhook and run the command again: it is safe to repeat",
+            ));
         }
         sleep(CLI_RETRY_PAUSE).await;
     }

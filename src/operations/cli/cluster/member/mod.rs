@@ -1,6 +1,7 @@
-//! `member list|add|promote|remove|replace`: who is a member.
+//! `member list|add|promote|remove|replace`: cluster membership.
 //!
-//! Every step is the cluster's own and finds what is done already, so a command that was killed is given again.
+//! The cluster holds all state and every step is idempotent, so an interrupted command can simply
+//! be run again.
 
 mod plan;
 mod replace;
@@ -28,35 +29,40 @@ type Client = MemberServiceClient<tonic::transport::Channel>;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MemberCommand {
-    /// Members as the leader sees them, and whether one may be lost
+    /// List the members as the leader sees them, and how many more failures the cluster tolerates
     List,
-    /// Make a token by which one new node may join; it becomes a learner, without a vote
+    /// Create a token with which one new node can join as a learner (a non-voting member)
     Add(AddArgs),
-    /// Give a learner its vote
+    /// Promote a learner to voter
     Promote(PromoteArgs),
-    /// Take a member out for ever: its id is never used again
+    /// Remove a member permanently; its id is never reused
     Remove(RemoveArgs),
-    /// Put a new node in the place of a member: joined, caught up, swapped in one change. Killed half-way, the same again goes on
+    /// Replace a member with a new node
+    ///
+    /// Waits for the new node to join and catch up, then swaps the two in one membership change. If
+    /// the command is interrupted, run it again to resume.
     Replace(replace::ReplaceArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct AddArgs {
-    /// How long the token is good for
+    /// How long the token is valid
     #[arg(long, default_value = "1h", value_parser = humantime::parse_duration)]
     valid_for: Duration,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct PromoteArgs {
+    /// Id of the learner
     node_id: u64,
-    /// Say what would be done, and the quorum before and after; change nothing
+    /// Show the plan and the quorum before and after, without changing anything
     #[arg(long)]
     dry_run: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct RemoveArgs {
+    /// Id of the member
     node_id: u64,
     #[command(flatten)]
     confirmation: Confirmation,
@@ -72,7 +78,7 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
     }
 }
 
-/// A call to the leader: the others name it, and the next is asked.
+/// Calls the leader. Other nodes return `NOT_LEADER`, and the next address is tried.
 async fn ask<Q: Clone, A>(
     servers: &Servers,
     call: &Call,
@@ -88,7 +94,7 @@ async fn ask<Q: Clone, A>(
 }
 
 async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
-    let call = Call::read("asking the leader for the members");
+    let call = Call::read("listing the members");
     ask(servers, &call, ListMembersRequest {}, async |mut client, request| client.list_members(request).await).await
 }
 
@@ -98,13 +104,15 @@ async fn show(global: &Global) -> Result<(), Failure> {
     output::print_records(global.output, &["node", "role", "reachable", "lag", "matched", "peer", "client"], rows);
     eprintln!("{}", plan::quorum(members.quorum.as_ref()));
     if members.joint {
-        eprintln!("a change of the voters is under way, or was left half done: the command that began it finishes it");
+        eprintln!(
+            "a change of voters is in progress or was left unfinished: repeat the command that started it to complete it"
+        );
     }
     for token in members.tokens.iter().filter(|token| token.node_id == 0) {
         let expires = u64::try_from(token.expires_at_ms).unwrap_or(0);
         let expires = std::time::UNIX_EPOCH + Duration::from_millis(expires);
         let (id, until) = (hex::encode(&token.token_id), humantime::format_rfc3339_seconds(expires));
-        eprintln!("token {id} is open until {until}: nobody has joined by it");
+        eprintln!("token {id} is unused and valid until {until}");
     }
     Ok(())
 }
@@ -130,18 +138,18 @@ async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
     let (text, expires_at_ms) = make_token(&global.admins(), args.valid_for).await?;
     output::print_record(global.output, vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))]);
     eprintln!(
-        "start the new node with an empty data directory, without node.id in its configuration:\n  stampede node --config FILE --join \
-         TOKEN\nthen see it catch up with `stampede member list`, and give it its vote with `stampede member promote ID`"
+        "start the new node with an empty data directory and no node.id in its configuration:\n  stampede node --config FILE \
+         --join TOKEN\nwatch it catch up with `stampede member list`, then make it a voter with `stampede member promote ID`"
     );
     Ok(())
 }
 
-/// The secret is made here and goes to no member: only the new node presents it.
+/// Generates the secret locally. Members receive only its hash, until the new node presents it.
 async fn make_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
     let (mut id, mut secret) = ([0; 16], [0; token::SECRET_BYTES]);
     for bytes in [&mut id[..], &mut secret[..]] {
         getrandom::fill(bytes).map_err(|error| {
-            Failure::new(Code::Failed, format!("the system gives no random bytes: {error}"), "look at the machine")
+            Failure::new(Code::Failed, format!("cannot get random bytes: {error}"), "check the system's random source")
         })?;
     }
     let message = CreateJoinTokenRequest {
@@ -149,7 +157,7 @@ async fn make_token(servers: &Servers, valid_for: Duration) -> Result<(String, i
         secret_blake3: blake3::hash(&secret).as_bytes().to_vec(),
         valid_for_ms: i64::try_from(valid_for.as_millis()).unwrap_or(i64::MAX),
     };
-    let call = Call::write("making a token", "stampede member list", "stampede member add");
+    let call = Call::write("creating a join token", "stampede member list", "stampede member add");
     let made = ask(servers, &call, message, async |mut client, request| client.create_join_token(request).await).await?;
     let text = token::encode(&JoinToken {
         cluster_id: made.cluster_id,
@@ -185,7 +193,7 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
         print(global, node_id, planned, args.confirmation.dry_run);
         return Ok(());
     }
-    eprintln!("{}", plan::words(&format!("removing node {node_id}, for ever"), planned.as_ref()));
+    eprintln!("{}", plan::words(&format!("permanently removing node {node_id}"), planned.as_ref()));
     args.confirmation.ask(&list(&servers).await?.cluster_name)?;
     print(global, node_id, send(false).await?.plan, false);
     Ok(())

@@ -1,4 +1,4 @@
-//! A change in words and figures, and the question before it.
+//! Display of a membership plan, and the confirmation prompt before it is executed.
 
 use std::str::FromStr;
 
@@ -9,34 +9,39 @@ use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
 use crate::proto::admin::{MemberPlan, Quorum};
 
-/// Of a command that cannot be taken back.
+/// Flags of an irreversible command.
 #[derive(Debug, Args)]
 pub(in crate::operations::cli) struct Confirmation {
-    /// Say what would be done, and the quorum before and after; change nothing
+    /// Show the plan and the quorum before and after, without changing anything
     #[arg(long)]
     pub(super) dry_run: bool,
-    /// The cluster's name, which is asked for on a terminal
+    /// Confirm with the cluster's name; a terminal prompts for it if omitted
     #[arg(long, value_name = "CLUSTER_NAME")]
     pub(super) confirm: Option<String>,
 }
 
 impl Confirmation {
     /// # Errors
-    /// Another name, or none and nobody to ask.
+    /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
     pub(super) fn ask(&self, cluster_name: &str) -> Result<(), Failure> {
-        let Some(told) = self.confirm.clone().or_else(|| output::ask("type the cluster's name to go on:")) else {
-            let message = format!("this cannot be taken back, and nobody is there to ask: it is cluster {cluster_name}");
-            return Err(Failure::new(Code::Usage, message, format!("add --confirm {cluster_name}, or first --dry-run")));
+        let Some(told) = self.confirm.clone().or_else(|| output::ask("type the cluster's name to continue:")) else {
+            let message =
+                format!("this change to cluster {cluster_name} cannot be undone, and there is no terminal to confirm it on");
+            return Err(Failure::new(
+                Code::Usage,
+                message,
+                format!("add --confirm {cluster_name}, or preview it with --dry-run"),
+            ));
         };
         if told == cluster_name {
             return Ok(());
         }
         let message = format!("the cluster is {cluster_name}, not {told}: nothing was changed");
-        Err(Failure::new(Code::RefusedForSafety, message, "is --admin the right cluster's?"))
+        Err(Failure::new(Code::RefusedForSafety, message, "check that --admin points to the intended cluster"))
     }
 }
 
-/// `--with`: a member's id, or where it will be.
+/// Value of `--with`: a member's id, or the peer address of a node that will join.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::operations::cli) enum NodeOrAddress {
     Node(u64),
@@ -48,10 +53,10 @@ impl FromStr for NodeOrAddress {
 
     fn from_str(text: &str) -> Result<Self, String> {
         match text.parse::<u64>() {
-            Ok(0) => Err("node ids are from 1".to_owned()),
+            Ok(0) => Err("node ids start at 1".to_owned()),
             Ok(id) => Ok(Self::Node(id)),
             Err(_) if crate::transport::wire::validate::is_host_port(text) => Ok(Self::PeerAddress(text.to_owned())),
-            Err(_) => Err("a node's id, or host:port of its peer listener".to_owned()),
+            Err(_) => Err("must be a node id, or the host:port of its peer listener".to_owned()),
         }
     }
 }
@@ -69,6 +74,7 @@ pub(super) fn words(change: &str, plan: Option<&MemberPlan>) -> String {
 }
 
 pub(super) fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
+    // These values appear in JSON output, and scripts match on them.
     let outcome = match plan {
         Some(plan) if plan.was_done => "was done before",
         _ if dry_run => "nothing was changed",
@@ -92,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_new_node_is_named_by_its_id_or_by_its_address() {
+    fn parses_node_id_or_peer_address() {
         assert_eq!("4".parse(), Ok(NodeOrAddress::Node(4)));
         assert_eq!("node-4:7701".parse(), Ok(NodeOrAddress::PeerAddress("node-4:7701".to_owned())));
         for bad in ["0", "node-4", ":7701", "node-4:0", ""] {
@@ -101,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_taken_back_wants_the_name_of_this_cluster() {
+    fn confirmation_requires_the_cluster_name() {
         let given = |confirm: &str| Confirmation { dry_run: false, confirm: Some(confirm.to_owned()) };
         assert!(given("rush").ask("rush").is_ok());
         assert_eq!(given("rush").ask("other").unwrap_err().code, Code::RefusedForSafety);

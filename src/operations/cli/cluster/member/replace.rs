@@ -1,7 +1,8 @@
-//! `member replace OLD --with NEW`: joined, caught up, swapped in one joint change with which the old one is gone.
+//! `member replace OLD --with NEW`: waits for the new node to join and catch up, then swaps the two
+//! in one joint-consensus change.
 //!
-//! Nothing is remembered but in the cluster: each step looks for what is there already. So the command may be killed, and its leader
-//! too, at any step, and the same again goes on.
+//! The cluster holds all state, and each step first checks what is already done. So the command or
+//! the leader may be killed at any step, and running the command again resumes it.
 
 use std::time::Duration;
 
@@ -19,12 +20,13 @@ use crate::proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMember
 
 #[derive(Debug, Args)]
 pub(in crate::operations::cli) struct ReplaceArgs {
-    /// Id of the member that goes
+    /// Id of the member to remove
     old: u64,
-    /// The node that comes: its id if it has joined, otherwise the host:port at which the others will reach its peer listener
+    /// The new node: its id if it has already joined, otherwise the host:port at which the other
+    /// nodes will reach its peer listener
     #[arg(long, value_name = "ID|HOST:PORT")]
     with: NodeOrAddress,
-    /// How long to wait for the new node to join and to catch up
+    /// How long to wait for the new node to join and catch up
     #[arg(long, default_value = "1h", value_parser = humantime::parse_duration)]
     wait: Duration,
     #[command(flatten)]
@@ -36,13 +38,13 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     let members = list(&servers).await?;
     let found = new_member(&members, args);
     if found.is_none() && !is_member(&members, args.old) {
-        let message = format!("node {} is no member, and neither is {}", args.old, shown(&args.with));
-        return Err(Failure::new(Code::NotFound, message, "see who is with `stampede member list`"));
+        let message = format!("node {} is not a member, and neither is {}", args.old, shown(&args.with));
+        return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
     }
     if args.confirmation.dry_run {
         return foretell(global, &servers, args, &members, found).await;
     }
-    eprintln!("replacing node {} by {}: {}", args.old, shown(&args.with), plan::quorum(members.quorum.as_ref()));
+    eprintln!("replacing node {} with {}: {}", args.old, shown(&args.with), plan::quorum(members.quorum.as_ref()));
     args.confirmation.ask(&members.cluster_name)?;
     let new = match found {
         Some(new) => new.node_id,
@@ -53,7 +55,7 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     eprintln!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
     let made = swap(&servers, args.old, new, false).await?;
     output::print_record(global.output, plan::record(new, made.as_ref(), false));
-    eprintln!("node {} is no member any more: its process ends by itself, and its id is never used again", args.old);
+    eprintln!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
     Ok(())
 }
 
@@ -68,7 +70,8 @@ fn is_member(members: &ListMembersResponse, node_id: u64) -> bool {
     members.members.iter().any(|member| member.node_id == node_id)
 }
 
-/// The newest at the address, which may be that of the old one: a node that lost its disk comes back under another id.
+/// Finds the new member. An address matches the newest member there, and may be the old member's
+/// address: a node that lost its disk rejoins under a new id.
 fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Option<&'a Member> {
     let others = members.members.iter().filter(|member| member.node_id != args.old);
     let fits = |member: &&Member| match &args.with {
@@ -78,18 +81,18 @@ fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Optio
     others.filter(fits).max_by_key(|member| member.node_id)
 }
 
-/// Step 1: hands out a token, and waits for the node that is started with it.
+/// Step 1: prints a join token, and waits for a node to join with it.
 async fn joined(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Result<u64, Failure> {
     if let NodeOrAddress::Node(id) = args.with {
-        let message = format!("node {id} is no member");
-        return Err(Failure::new(Code::NotFound, message, "name its address, host:port, if it has yet to join"));
+        let message = format!("node {id} is not a member");
+        return Err(Failure::new(Code::NotFound, message, "if it has not joined yet, pass its host:port to --with"));
     }
     let (least, most) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
     let (token, _) = make_token(servers, valid_for).await?;
     eprintln!(
-        "step 1 of 3: start the new node with an empty data directory, without node.id in its configuration:\n  stampede node --config \
-         FILE --join {token}"
+        "step 1 of 3: start the new node with an empty data directory and no node.id in its configuration:\n  stampede node \
+         --config FILE --join {token}"
     );
     loop {
         if let Some(new) = new_member(&list(servers).await?, args) {
@@ -99,20 +102,21 @@ async fn joined(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Res
     }
 }
 
-/// Step 2: a voter that lacks much of the log would hold up every write that needs it.
+/// Step 2: waits for the new node to catch up. A lagging voter would delay every write that needs
+/// its acknowledgement.
 async fn caught_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: Instant) -> Result<(), Failure> {
     loop {
         let members = list(servers).await?;
         let Some(member) = members.members.iter().find(|member| member.node_id == new) else {
-            let message = format!("node {new} is no member any more");
-            return Err(Failure::new(Code::NotFound, message, "see who is with `stampede member list`"));
+            let message = format!("node {new} is no longer a member");
+            return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
         };
         if member.voter || (member.heard && member.lag_entries <= members.promote_lag_entries_max) {
             return Ok(());
         }
         let lacks = || match member.heard {
-            true => format!("node {new} still lacks {} log entries after {}", member.lag_entries, waited(args)),
-            false => format!("node {new} did not answer the leader within {}", waited(args)),
+            true => format!("node {new} is still {} log entries behind after {}", member.lag_entries, waited(args)),
+            false => format!("node {new} did not respond to the leader within {}", waited(args)),
         };
         pause(deadline, args, lacks).await?;
     }
@@ -128,14 +132,14 @@ async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> Str
             NodeOrAddress::Node(id) => id.to_string(),
             NodeOrAddress::PeerAddress(address) => address.clone(),
         };
-        let again = format!("the same again goes on from here: stampede member replace {} --with {with}", args.old);
+        let again = format!("run the command again to resume: stampede member replace {} --with {with}", args.old);
         return Err(Failure::new(Code::TimedOut, late(), again));
     }
     sleep(MEMBER_LOOK_PAUSE).await;
     Ok(())
 }
 
-/// Step 3.
+/// Step 3: swaps the members.
 async fn swap(servers: &Servers, old: u64, new: u64, dry_run: bool) -> Result<Option<MemberPlan>, Failure> {
     let again = format!("stampede member replace {old} --with {new}");
     let call = Call::write("swapping the nodes", "stampede member list", again);
@@ -153,7 +157,7 @@ async fn foretell(
 ) -> Result<(), Failure> {
     let Some(new) = found else {
         eprintln!(
-            "would make a token, wait for {} to join and to catch up, and swap it with node {} in one change; now: {}",
+            "would create a token, wait for {} to join and catch up, and swap it with node {} in one change; currently {}",
             shown(&args.with),
             args.old,
             plan::quorum(members.quorum.as_ref())

@@ -1,4 +1,5 @@
-//! Puts figures on a frame, or into lines: the same figures and size, the same picture. Nothing is said by colour alone.
+//! Rendering for `top`, as a terminal frame or as lines. The output depends only on the statistics
+//! and the size, and never conveys anything by colour alone.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ const COLUMNS: [(&str, u16); 9] = [
     ("disk free", 16),
 ];
 
-/// `speeds`: orders a second of the newest looks, oldest first.
+/// Draws one frame. `speeds` holds the recent order rates, oldest first.
 pub(super) fn draw(frame: &mut Frame<'_>, figures: &Figures, speeds: &[u64]) {
     let rows = u16::try_from(figures.nodes.len()).unwrap_or(u16::MAX);
     let heights =
@@ -34,16 +35,16 @@ pub(super) fn draw(frame: &mut Frame<'_>, figures: &Figures, speeds: &[u64]) {
     let names = Row::new(COLUMNS.map(|(name, _)| name)).style(Style::new().add_modifier(Modifier::DIM));
     let widths = COLUMNS.map(|(_, width)| Constraint::Max(width));
     frame.render_widget(Table::new(figures.nodes.iter().map(row), widths).header(names), nodes);
-    // The newest are on the right.
+    // The newest samples are on the right.
     let width = usize::from(curve.width);
     let shown = &speeds[speeds.len().saturating_sub(width)..];
-    let title = format!("orders/s, most {}", shown.iter().max().unwrap_or(&0));
+    let title = format!("orders/s, max {}", shown.iter().max().unwrap_or(&0));
     frame.render_widget(Sparkline::default().block(Block::new().borders(Borders::TOP).title(title)).data(shown), curve);
-    frame.render_widget(Paragraph::new("q ends"), foot);
+    frame.render_widget(Paragraph::new("q to quit"), foot);
 }
 
 fn headlines(cluster: &ClusterFigures) -> Vec<Line<'static>> {
-    let leader = cluster.leader.map_or_else(|| "nobody leads".to_owned(), |leader| format!("node {leader} leads"));
+    let leader = cluster.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader: node {leader}"));
     let first = format!("{}  {leader}", cluster.name);
     let second = format!(
         "orders/s {}  stamps/s {}  stock {}  refunds due {}  paid, not issued {}",
@@ -80,7 +81,7 @@ fn row(node: &NodeFigures) -> Row<'static> {
     Row::new(cells).style(style)
 }
 
-/// Of one node, for programs: names that stay, base units.
+/// Returns one node's statistics in machine-readable form, with stable keys and base units.
 pub(super) fn record(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> Record {
     vec![
         ("at", json!(at)),
@@ -98,7 +99,7 @@ pub(super) fn record(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> 
     ]
 }
 
-/// The same, for people who read a file: one line a node.
+/// Returns one node's statistics as a human-readable line.
 pub(super) fn line(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> String {
     format!(
         "{at} node={} role={} term={} applied={} lag={} cmd/s={} p99={} queue={} disk_free={} orders/s={}",
@@ -119,7 +120,7 @@ fn count(value: Option<u64>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// A second.
+/// Formats a per-second rate.
 fn speed(value: Option<f64>) -> String {
     match value {
         None => "-".to_owned(),
@@ -134,7 +135,7 @@ fn time(value: Option<Duration>) -> String {
     if ms < 10.0 { format!("{ms:.1}ms") } else { format!("{ms:.0}ms") }
 }
 
-/// Bytes, in the largest unit of which there is one.
+/// Formats a size in the largest binary unit that fits.
 fn room(bytes: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     let unit = UNITS.into_iter().find(|(_, size)| bytes >= *size);
@@ -183,9 +184,9 @@ mod tests {
     }
 
     #[test]
-    fn the_screen_has_the_cluster_its_nodes_and_the_speed_so_far() {
+    fn screen_shows_cluster_nodes_and_rate_history() {
         let shown = screen(110, 9, &figures(), &[0, 617, 300]);
-        assert_eq!(shown[0], "rush  node 1 leads");
+        assert_eq!(shown[0], "rush  leader: node 1");
         assert_eq!(shown[1], "orders/s 617  stamps/s 0.0  stock 999  refunds due 0  paid, not issued 0");
         assert_eq!(
             shown[2].split_whitespace().collect::<Vec<_>>().join(" "),
@@ -194,19 +195,19 @@ mod tests {
         let words = |line: &str| line.split_whitespace().map(ToOwned::to_owned).collect::<Vec<_>>();
         assert_eq!(words(&shown[3]), ["1", "leader", "3", "1234567", "0", "1234", "8.2ms", "12", "25.0GiB", "50%"]);
         assert_eq!(words(&shown[4]), ["10.0.0.7:7703", "unreachable", "-", "-", "-", "-", "-", "-", "-"]);
-        assert!(shown[5].starts_with("orders/s, most 617"), "{shown:?}");
-        assert!(shown.last().unwrap().starts_with("q ends"), "{shown:?}");
+        assert!(shown[5].starts_with("orders/s, max 617"), "{shown:?}");
+        assert!(shown.last().unwrap().starts_with("q to quit"), "{shown:?}");
     }
 
     #[test]
-    fn a_small_terminal_gets_what_fits_and_an_empty_look_is_drawn() {
+    fn draws_on_small_terminal_and_without_data() {
         assert!(screen(30, 3, &figures(), &[1])[0].starts_with("rush"));
         assert_eq!(screen(1, 1, &figures(), &[]).len(), 1);
-        assert_eq!(screen(60, 5, &Figures::default(), &[])[0].trim(), "nobody leads");
+        assert_eq!(screen(60, 5, &Figures::default(), &[])[0].trim(), "no leader");
     }
 
     #[test]
-    fn a_line_and_a_record_say_the_same_of_a_node() {
+    fn formats_node_as_line_and_record() {
         let figures = figures();
         let told = line(&figures.cluster, &figures.nodes[0], "2026-11-27T07:00:00Z");
         assert_eq!(

@@ -1,5 +1,5 @@
-//! `top`: what happens now, on all nodes that --admin names. A full screen for a person at a terminal; otherwise a line, or a JSON
-//! object, for each node and look.
+//! `top`: live statistics for all nodes in `--admin`. It draws a full screen on a terminal, and
+//! otherwise prints a line or JSON object for each node and refresh.
 
 mod draw;
 mod page;
@@ -31,20 +31,20 @@ use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 use page::Page;
 use stats::{Figures, Told, figures};
 
-/// Looks whose speed is drawn: more than a screen is wide.
+/// Number of rate samples kept for the graph: more than a screen is wide.
 const SPEEDS_MAX: usize = 500;
-/// How long a key may wait.
+/// Interval at which the keyboard is polled.
 const KEY_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub(crate) struct TopArgs {
-    /// How far apart two looks are
+    /// Refresh interval
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_every)]
     every: Duration,
-    /// End after so many looks
+    /// Exit after this many refreshes
     #[arg(long, value_name = "NUMBER")]
     looks: Option<u64>,
-    /// Lines, also at a terminal
+    /// Print plain lines, even on a terminal
     #[arg(long)]
     plain: bool,
 }
@@ -54,27 +54,27 @@ pub(crate) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> 
     let is_person =
         io::stdin().is_terminal() && io::stdout().is_terminal() && std::env::var_os("TERM").is_some_and(|t| t != "dumb");
     if is_person && !args.plain && global.output == Format::Table {
-        on_a_screen(looks)
-            .await
-            .map_err(|error| Failure::new(Code::Failed, format!("the terminal: {error}"), "`stampede top --plain` needs none"))
+        on_a_screen(looks).await.map_err(|error| {
+            Failure::new(Code::Failed, format!("cannot use the terminal: {error}"), "use `stampede top --plain`")
+        })
     } else {
         in_lines(looks).await;
         Ok(())
     }
 }
 
-/// One look after another, each with what changed since the last.
+/// Polls the nodes repeatedly, and computes rates between consecutive samples.
 struct Looks<'a> {
     global: &'a Global,
     args: &'a TopArgs,
     before: Vec<Told>,
-    /// Orders a second, oldest first.
+    /// Orders per second, oldest first.
     speeds: VecDeque<u64>,
     done: u64,
 }
 
 impl Looks<'_> {
-    /// Waits, then looks. None: there were as many as were asked for.
+    /// Waits one interval, then polls. Returns `None` after the requested number of refreshes.
     async fn next(&mut self) -> Option<Figures> {
         if self.args.looks.is_some_and(|looks| self.done >= looks) {
             return None;
@@ -92,11 +92,7 @@ impl Looks<'_> {
     }
 }
 
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a speed is not negative, and far from the end of u64"
-)]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a rate is non-negative and far below u64::MAX")]
 fn rounded(speed: f64) -> u64 {
     speed.round() as u64
 }
@@ -112,14 +108,14 @@ async fn in_lines(mut looks: Looks<'_>) {
             }
             _ => output::print_look(format, &[], nodes.iter().map(|node| draw::record(&cluster, node, &at)).collect()),
         };
-        // Nobody reads any more.
+        // Standard output was closed.
         if shown.is_err() {
             return;
         }
     }
 }
 
-/// Until a key or a signal ends it. The terminal is given back however it ends, a panic among the ways.
+/// Runs until a key or a signal ends it. The terminal is restored on every exit, including a panic.
 async fn on_a_screen(mut looks: Looks<'_>) -> io::Result<()> {
     let (mut terminated, mut hung_up) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
     let mut terminal = ratatui::try_init()?;
@@ -150,11 +146,11 @@ async fn on_a_screen(mut looks: Looks<'_>) -> io::Result<()> {
 
 enum Key {
     End,
-    /// The terminal has another size.
+    /// The terminal was resized.
     Redraw,
 }
 
-/// A thread that reads the terminal: such a read cannot be given up.
+/// Keyboard reader. It needs a thread, because a terminal read cannot be cancelled.
 struct Keys {
     typed: mpsc::Receiver<Key>,
     is_over: Arc<AtomicBool>,
@@ -191,7 +187,7 @@ impl Drop for Keys {
     fn drop(&mut self) {
         self.is_over.store(true, Ordering::Relaxed);
         self.typed.close();
-        // What is typed afterwards is the shell's.
+        // Join the thread so that later input goes to the shell.
         let _ended = self.thread.take().map(thread::JoinHandle::join);
     }
 }
@@ -199,7 +195,7 @@ impl Drop for Keys {
 fn meaning(event: &Event) -> Option<Key> {
     match event {
         Event::Key(KeyEvent { code: KeyCode::Char('q') | KeyCode::Esc, .. }) => Some(Key::End),
-        // In raw mode it is a key like others.
+        // In raw mode Ctrl-C arrives as an ordinary key.
         Event::Key(KeyEvent { code: KeyCode::Char('c'), modifiers, .. }) if modifiers.contains(KeyModifiers::CONTROL) => {
             Some(Key::End)
         }
@@ -208,7 +204,8 @@ fn meaning(event: &Event) -> Option<Key> {
     }
 }
 
-/// All nodes at once; one that does not answer holds nobody up.
+/// Polls all nodes concurrently, with a short timeout so that an unresponsive node delays no
+/// others.
 async fn ask_all(global: &Global) -> Vec<Told> {
     let within = global.timeout.min(HEALTH_LOOK_WITHIN);
     let asked = global.admin.iter().map(async |address| {
@@ -220,7 +217,7 @@ async fn ask_all(global: &Global) -> Vec<Told> {
 
 async fn metrics(global: &Global, address: &str, within: Duration) -> Result<Page, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], within, ..global.admins() };
-    let call = Call::read("asking for the metrics");
+    let call = Call::read("reading the metrics");
     let got =
         servers.call(&call, async |to| Client::new(to.channel()).get_metrics(to.request(GetMetricsRequest {})).await).await?;
     Ok(Page::read(&got.page))
@@ -231,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn q_escape_and_ctrl_c_end_it_and_other_keys_do_not() {
+    fn only_q_escape_and_ctrl_c_quit() {
         let key = |code, modifiers| Event::Key(KeyEvent::new(code, modifiers));
         let ends = |event| matches!(meaning(&event), Some(Key::End));
         assert!(ends(key(KeyCode::Char('q'), KeyModifiers::NONE)) && ends(key(KeyCode::Esc, KeyModifiers::NONE)));

@@ -1,14 +1,14 @@
-//! A node's page of metrics, read as far as `top` asks.
+//! Minimal parser for a node's metrics page, covering what `top` needs.
 
-/// What is on it, line by line.
+/// Samples of one metrics page.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Page {
-    /// Name, labels as they are written, value.
+    /// Name, unparsed labels and value of each series.
     series: Vec<(String, String, f64)>,
 }
 
 impl Page {
-    /// Lines that have no value are passed over: the page is the node's, and may be of another version.
+    /// Parses a page. Lines without a value are skipped, because the node may run another version.
     pub(super) fn read(text: &str) -> Self {
         let series = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
             let (series, value) = line.rsplit_once(' ')?;
@@ -18,12 +18,13 @@ impl Page {
         Self { series: series.collect() }
     }
 
-    /// Of all series of that name, together; none if there is none.
+    /// Sums all series of this name, or returns `None` if there is none.
     pub(super) fn sum(&self, name: &str) -> Option<f64> {
         self.series.iter().filter(|(of, _, _)| of == name).map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
     }
 
-    /// The buckets of a histogram, those of all series together that have each of `labels`, by upper bound.
+    /// Returns a histogram's buckets by upper bound, summed over the series that have all of
+    /// `labels`.
     pub(super) fn buckets(&self, name: &str, labels: &[&str]) -> Vec<(f64, f64)> {
         let name = format!("{name}_bucket");
         let mut buckets: Vec<(f64, f64)> = Vec::new();
@@ -40,10 +41,11 @@ impl Page {
     }
 }
 
-/// The value below which a share of what came between two looks is, as Prometheus' `histogram_quantile` has it: even within a bucket,
-/// and of the last bucket its lower bound. None if nothing came.
+/// Estimates a quantile of the observations between two samples, like Prometheus'
+/// `histogram_quantile`: it interpolates linearly within a bucket, and returns the lower bound for
+/// the last bucket. Returns `None` if there were no observations.
 pub(super) fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) -> Option<f64> {
-    // A node that started again counts from 0.
+    // A restarted node counts from 0, so clamp negative differences.
     let came: Vec<(f64, f64)> = now
         .iter()
         .map(|(bound, count)| {
@@ -79,7 +81,7 @@ no value
 ";
 
     #[test]
-    fn series_are_added_up_and_buckets_by_their_bounds() {
+    fn sums_series_and_buckets() {
         let page = Page::read(PAGE);
         assert_eq!((page.sum("stampede_orders"), page.sum("stampede_raft_term")), (Some(9.0), Some(3.0)));
         assert_eq!(page.sum("stampede_order"), None);
@@ -88,7 +90,7 @@ no value
     }
 
     #[test]
-    fn a_quantile_is_of_what_came_between_two_looks() {
+    fn quantile_covers_observations_between_samples() {
         let at = |a, b, c| vec![(0.1, a), (0.2, b), (f64::INFINITY, c)];
         let table = [
             (at(0.0, 0.0, 0.0), at(0.0, 0.0, 0.0), None),

@@ -1,4 +1,4 @@
-//! What `top` shows of two looks: how each node stands, and how fast things go.
+//! Statistics for `top`: node state and rates, computed from two consecutive samples.
 
 use std::time::{Duration, Instant};
 
@@ -6,39 +6,39 @@ use super::page::{Page, quantile};
 use crate::operations::cli::ledger::order::short_name;
 use crate::proto::admin::{GetStatusResponse, NodeRole};
 
-/// Of calls of one request and one answer, by clients.
+/// Labels that select unary client calls.
 const CLIENTS_CALLS: [&str; 2] = ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
 
-/// One node, as it told of itself.
+/// Status and metrics of one node at one time.
 #[derive(Debug, Clone)]
 pub(super) struct Told {
     pub(super) address: String,
-    /// None: it did not answer.
+    /// `None` if the node did not respond.
     pub(super) answer: Option<(GetStatusResponse, Page)>,
     pub(super) at: Instant,
 }
 
-/// A node between two looks. What is not known is `None`.
+/// Statistics of one node between two samples. Unknown values are `None`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct NodeFigures {
-    /// Its id, or the address that does not answer.
+    /// Node id, or the address if the node did not respond.
     pub(super) name: String,
     pub(super) role: String,
     pub(super) term: Option<u64>,
     pub(super) applied: Option<u64>,
-    /// Entries that the leader does not know to be there.
+    /// Entries that the leader does not know to be replicated on the node.
     pub(super) lag: Option<u64>,
-    /// Commands that it answered, a second.
+    /// Commands that the node responded to, per second.
     pub(super) commands_per_second: Option<f64>,
     pub(super) p99: Option<Duration>,
-    /// Commands that wait to be proposed.
+    /// Commands waiting to be proposed.
     pub(super) queued: Option<u64>,
     pub(super) disk_free_bytes: Option<u64>,
-    /// Of the whole disk.
+    /// Free fraction of the disk.
     pub(super) disk_free_share: Option<f64>,
 }
 
-/// The ledger, by the node that has applied most.
+/// Ledger statistics, from the node with the highest applied index.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct ClusterFigures {
     pub(super) name: String,
@@ -56,7 +56,7 @@ pub(super) struct Figures {
     pub(super) nodes: Vec<NodeFigures>,
 }
 
-/// Both looks are of the same nodes, in the same order.
+/// Computes the statistics. Both samples must list the same nodes in the same order.
 pub(super) fn figures(before: &[Told], now: &[Told]) -> Figures {
     let leader = now.iter().filter_map(|told| told.answer.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
     let leader = leader.map(|(status, _)| status);
@@ -110,13 +110,14 @@ fn cluster(before: &[Told], now: &[Told]) -> ClusterFigures {
     }
 }
 
-/// A second. What counts less than before has started again, or is told by a node that lacks the newest entries.
+/// Returns the increase per second. A decrease counts as 0: it means that the node restarted, or
+/// that the sample comes from a lagging node.
 fn rate(before: &Page, now: &Page, name: &str, seconds: f64) -> Option<f64> {
     let came = now.sum(name)? - before.sum(name).unwrap_or(0.0);
     (seconds > 0.0).then_some(came.max(0.0) / seconds)
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "counts and bytes: whole and not negative")]
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "counts and bytes are non-negative integers")]
 fn whole(value: f64) -> u64 {
     value.max(0.0) as u64
 }
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_of_the_time_between_two_looks_and_the_ledgers_of_the_node_that_is_furthest() {
+    fn rates_span_two_samples_and_use_the_most_advanced_node() {
         let start = Instant::now();
         let later = start + Duration::from_secs(2);
         let silent = |at| Told { address: "node-3:7703".to_owned(), answer: None, at };
