@@ -155,5 +155,9 @@ fn events_resume_only_in_the_same_history() {
     assert_eq!(next_of(&from(short)), all[2..], "the hash is optional");
     // Use the hash that another cluster, or a restored one, would have at this position.
     let elsewhere = from(&all[1].replace(record, all[0].rsplit_once('.').unwrap().1));
-    assert!(elsewhere.status.code() == Some(12) && told(&elsewhere).contains("another history"), "{}", told(&elsewhere));
+    assert!(
+        elsewhere.status.code() == Some(12) && told(&elsewhere).contains("differs from the one that the client resumes"),
+        "{}",
+        told(&elsewhere)
+    );
 }
