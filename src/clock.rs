@@ -1,9 +1,12 @@
-//! The one reader of the wall clock. A node tells its peers what it reads here, and the leader agrees with them on the time that it
-//! stamps on entries; a process asks it when it began. The ledger takes its time from the log.
+//! Wall clock. This is the only module that reads it.
+//!
+//! Nodes report their readings to each other, and the leader derives the timestamp of each entry
+//! from them. A process also reads the clock for its start time. The ledger takes its time from the
+//! log.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Unix time in milliseconds; 0 if the machine's clock stands before 1970.
+/// Returns Unix time in milliseconds, or 0 if the system clock is before 1970.
 #[must_use]
 pub fn unix_ms() -> u64 {
     #[cfg(feature = "drill-controls")]
@@ -12,7 +15,7 @@ pub fn unix_ms() -> u64 {
     return machine_ms();
 }
 
-#[expect(clippy::disallowed_methods, reason = "this is the one reader")]
+#[expect(clippy::disallowed_methods, reason = "the only reader of the wall clock")]
 fn machine_ms() -> u64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
@@ -21,7 +24,7 @@ fn machine_ms() -> u64 {
 #[cfg(feature = "drill-controls")]
 pub use wrong::set_wrong;
 
-/// A clock that a drill made wrong.
+/// Clock skew and drift, injected by a drill.
 #[cfg(feature = "drill-controls")]
 mod wrong {
 
@@ -29,7 +32,7 @@ mod wrong {
 
     #[derive(Default)]
     struct Wrong {
-        /// When it was set, by the machine's clock.
+        /// When the skew was set, by the system clock.
         set_at_ms: u64,
         ahead_ms: i64,
         gain_ppm: i64,
@@ -37,7 +40,8 @@ mod wrong {
 
     static WRONG: Mutex<Wrong> = Mutex::new(Wrong { set_at_ms: 0, ahead_ms: 0, gain_ppm: 0 });
 
-    /// From now on this process' clock is `ahead_ms` ahead of the machine's, and gains `gain_ppm` millionths of what passes.
+    /// Sets this process's clock `ahead_ms` ahead of the system clock, and makes it drift by
+    /// `gain_ppm` parts per million from now on.
     pub fn set_wrong(ahead_ms: i64, gain_ppm: i64) {
         let wrong = Wrong { set_at_ms: super::machine_ms(), ahead_ms, gain_ppm };
         *WRONG.lock() = wrong;
@@ -61,12 +65,12 @@ mod wrong {
         use super::*;
 
         #[test]
-        fn a_clock_that_nobody_set_shows_what_the_machine_shows() {
+        fn unskewed_clock_matches_system_clock() {
             assert_eq!(Wrong::default().shown_ms(1_700_000_000_123), 1_700_000_000_123);
         }
 
         #[test]
-        fn a_wrong_clock_is_ahead_or_behind_and_gains_or_loses_from_then_on() {
+        fn skewed_clock_applies_offset_and_drift() {
             let shown =
                 |ahead_ms, gain_ppm, passed_ms: u64| Wrong { set_at_ms: 5_000, ahead_ms, gain_ppm }.shown_ms(5_000 + passed_ms);
             assert_eq!(shown(3_600_000, 0, 10), 3_605_010);

@@ -1,16 +1,16 @@
 //! stampede sells and issues serial-numbered electronic stamps on a Raft-replicated ledger.
 //!
-//! Dependencies point one way; `tests/tidy.rs` holds the code to it:
+//! Dependencies between the layers point one way, which `tests/tidy.rs` enforces:
 //!
 //! ```text
 //! transport, operations ─► consensus ─► storage ─► domain
 //! ```
 //!
-//! What is deliberately absent:
-//! - Nothing under `domain` reads a clock, draws a random number, iterates over a hash map, or does I/O.
-//! - Nothing outside `storage` names RocksDB; nothing outside `consensus` names openraft.
-//! - Nothing outside `transport` parses what callers send.
-//! - Nothing of ours outside `clock` reads the wall clock.
+//! Each concern is confined to one layer:
+//! - `domain` reads no clock, uses no randomness, iterates over no hash map and does no I/O.
+//! - Only `storage` uses RocksDB, and only `consensus` uses openraft.
+//! - Only `transport` parses client input.
+//! - Only `clock` reads the wall clock.
 
 #[cfg(all(not(debug_assertions), any(feature = "drill-controls", feature = "planted-bugs")))]
 compile_error!("planted bugs and drill controls are for drills; a release cannot contain them");

@@ -1,4 +1,5 @@
-//! The `stampede` binary: the command line of [`stampede::operations::cli`], on an allocator that costs a leader less.
+//! The `stampede` binary. It runs [`stampede::operations::cli`] with mimalloc, which costs a leader
+//! less CPU than the system allocator.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Code generated from `proto/`. `domain` never looks at it; `tests/tidy.rs` holds it to that.
+//! Code generated from `proto/`. `domain` must not use it, which `tests/tidy.rs` enforces.
 #![allow(clippy::all, clippy::pedantic, unreachable_pub, unused_qualifications)]
 
 pub mod stampede {
@@ -35,7 +35,8 @@ pub use stampede::raft::v1 as raft;
 pub use stampede::storage::v1 as storage;
 pub use stampede::v1;
 
-/// For gRPC reflection: the files that clients need, without those of operators, peers and the disk.
+/// File descriptors for gRPC reflection on the client port. They exclude the operator, peer and
+/// storage protos.
 pub const CLIENT_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/client_descriptors.bin"));
-/// The files that operators need.
+/// File descriptors for gRPC reflection on the operator port.
 pub const OPERATOR_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/operator_descriptors.bin"));

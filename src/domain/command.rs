@@ -1,4 +1,4 @@
-//! What may be asked of the ledger. Every command is idempotent by its natural id.
+//! Ledger commands. Every command is idempotent by its natural id.
 
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::policy::PolicyTerms;
@@ -21,7 +21,7 @@ pub enum Command {
     CancelOrder {
         order: OrderId,
     },
-    /// The whole order, before any of its stamps is used.
+    /// Voids a whole order, none of whose stamps may have been used.
     VoidOrder {
         order: OrderId,
     },
@@ -30,15 +30,16 @@ pub enum Command {
         order: OrderId,
         document: DocumentDigest,
     },
-    /// The refund of a payment was paid out.
+    /// Records that the refund of a payment was paid out.
     SettleRefund {
         payment: PaymentName,
         amount: Rupiah,
         reference: SettlementReference,
     },
     SetPolicy(PolicyTerms),
-    /// Proposed by the leader, never by a client. At most `limit` orders, oldest expiry first: 1 to
-    /// [`crate::limits::EXPIRE_ORDERS_MAX`], which the log holds it to.
+    /// Proposed by the leader, never by a client. Expires at most `limit` orders, oldest expiry
+    /// first. The log's codec restricts `limit` to between 1 and
+    /// [`crate::limits::EXPIRE_ORDERS_MAX`].
     ExpireOrders {
         limit: u32,
     },

@@ -1,4 +1,4 @@
-//! What the rules decided: the answer, and the changes that make it true.
+//! Result of a command: the reply, and the changes to the ledger.
 
 use super::names::{LedgerTime, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
@@ -37,22 +37,22 @@ impl Decision {
         Self::done(place, Outcome::Refused(refusal), Vec::new())
     }
 
-    /// The answer of the execution at `original`, again.
+    /// Repeats the reply of the execution at `original`.
     pub(super) const fn replayed(original: Place, outcome: Outcome) -> Self {
         Self { reply: Reply { place: original, replayed: true, outcome }, changes: Vec::new() }
     }
 }
 
-/// The ledger's answer to one command.
+/// The ledger's reply to one command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
-    /// Of the execution that this answers; of a replay, the original's.
+    /// The position at which the command executed. For a replay, the original position.
     pub place: Place,
     pub replayed: bool,
     pub outcome: Outcome,
 }
 
-/// Only facts that never change again, so that a replay can give the same answer.
+/// Contains only immutable facts, so that a replay can give the same reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     SeriesOpened,
@@ -62,7 +62,7 @@ pub enum Outcome {
     },
     PaymentRecorded(PaymentOutcome),
     OrderCancelled,
-    /// What is owed back for it.
+    /// `refund` is the amount that fell due.
     OrderVoided {
         refund: Rupiah,
     },
@@ -78,48 +78,49 @@ pub enum Outcome {
     Refused(Refusal),
 }
 
-/// In order of precedence: the first that applies is the answer. `proto/stampede/v1/issuance.proto` and the table test keep
-/// the same order. A refusal had no effect, for ever.
+/// Listed in order of precedence: the first that applies is returned.
+/// `proto/stampede/v1/issuance.proto` and the table test keep the same order. A refused command has
+/// no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Refusal {
-    /// The id stands for another request; the field is the first that differs.
+    /// The id was used for a different request. `field` is the first that differs.
     #[error("the series exists with a different {field}")]
     SeriesReused { field: &'static str },
     #[error("the order exists with a different {field}")]
     OrderIdReused { field: &'static str },
     #[error("the payment exists with a different {field}")]
     PaymentIdReused { field: &'static str },
-    #[error("the refund is settled with a different {field}")]
+    #[error("the refund was settled with a different {field}")]
     RefundReused { field: &'static str },
-    #[error("the policy has this version with a different {field}")]
+    #[error("the policy version exists with a different {field}")]
     PolicyVersionReused { field: &'static str },
-    #[error("the series before it were opened with another key of serial codes")]
+    #[error("the existing series were opened with a different serial key")]
     OtherSerialKey,
-    #[error("no series has this code")]
+    #[error("no such series")]
     SeriesUnknown,
     #[error("the series has too few free stamps")]
     StockExhausted,
     #[error("no such order")]
     OrderUnknown,
-    #[error("nothing is owed back for this payment")]
+    #[error("no refund is due for this payment")]
     RefundUnknown,
-    #[error("the order has no stamps: it is not paid")]
+    #[error("the order is not paid, so it has no stamps")]
     OrderNotIssued,
-    #[error("the order is paid and issued")]
+    #[error("the order is already paid and issued")]
     OrderIssued,
     #[error("the order has expired")]
     OrderExpired,
     #[error("the order is voided")]
     OrderVoided,
-    #[error("stamps of the order are on documents")]
+    #[error("some of the order's stamps are already used on documents")]
     OrderStamped,
-    #[error("all stamps of the order are on documents")]
+    #[error("all of the order's stamps are already used on documents")]
     OrderExhausted,
-    #[error("the time in which the order could be voided is over")]
+    #[error("the window for voiding the order has closed")]
     VoidWindowClosed,
-    #[error("another amount is owed back for this payment")]
+    #[error("the amount differs from the refund due for this payment")]
     RefundAmountWrong,
-    #[error("the version does not follow that of the policy in force")]
+    #[error("the version must be one higher than that of the policy in force")]
     PolicyVersionSkipped,
 }
 
@@ -150,7 +151,7 @@ impl Refusal {
         }
     }
 
-    /// The refusal with this name on the wire. `field` is taken of those that name one.
+    /// Parses a wire name. `field` is used only by the refusals that name a field.
     #[must_use]
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {
         let all = [
@@ -177,9 +178,13 @@ impl Refusal {
         all.into_iter().find(|refusal| refusal.reason() == reason)
     }
 
-    /// A later state of the ledger may grant what was refused: when stock is free again, the order is there or paid, the money
-    /// came, the policy changed. Whoever has an earlier attempt at the same command still under way cannot say that it never
-    /// happens. (An order that was cancelled is never issued, and yet refused as one that may be.) The others stand for ever: what a record says of an id, a use or an amount is never taken back.
+    /// Returns whether a later ledger state could accept the same command: stock is freed, the
+    /// order is placed or paid, the payment arrives, or the policy changes. A caller with an
+    /// earlier attempt still in flight then cannot conclude that the command will never take
+    /// effect. (A cancelled order is never issued, but gets the same refusal as one that still may
+    /// be.)
+    ///
+    /// The other refusals are permanent, because a recorded id, use or amount is never undone.
     #[must_use]
     pub const fn may_pass(self) -> bool {
         match self {
@@ -205,7 +210,7 @@ impl Refusal {
         }
     }
 
-    /// The field that differs, of the `*_REUSED` refusals.
+    /// The field that differs, for the `*_REUSED` refusals.
     #[must_use]
     pub const fn field(self) -> Option<&'static str> {
         match self {

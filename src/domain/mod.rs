@@ -1,35 +1,42 @@
-//! The rules of selling and issuing stamps, and nothing else.
+//! Business rules for selling and issuing stamps.
 //!
-//! PURE: no async, no clock, no randomness, no floating point, no hash-map iteration, no I/O. The same commands in the same
-//! order give the same ledger on every node. The domain decides; it never writes: [`apply`] reads a [`LedgerView`] and
-//! returns a [`Decision`], and storage makes its changes durable in one batch.
+//! This layer is pure: no async, clock, randomness, floating point, hash-map iteration or I/O. The
+//! same commands in the same order give the same ledger on every node. The domain decides but never
+//! writes: [`apply`] reads a [`LedgerView`] and returns a [`Decision`], and storage makes its
+//! changes durable in one batch.
 //!
 //! # Glossary
-//! *Commit*, *term* and *snapshot* belong to Raft. The *ledger* is the replicated state. Money is *received* and *refunded*;
-//! stamps are *reserved*, *issued*, later *stamped* or *voided*; orders are *placed*.
+//! *Commit*, *term* and *snapshot* have their Raft meanings. The *ledger* is the replicated state.
+//! Money is *received* and *refunded*. Stamps are *reserved*, *issued*, and later *stamped* or
+//! *voided*. Orders are *placed*.
 //!
-//! - **series**: a run of serial numbers of one face value that the operator opened.
-//! - **order**: an account wants a quantity of stamps of a series, under an id that the caller chose.
-//! - **payment**: one notice of received money, named by the gateway and its payment id.
-//! - **refund**: money owed back for one payment, until it is *settled*.
-//! - **stamp**: one serial number; a **stamping** puts it on one document, which the ledger knows by its digest.
-//! - **policy**: what a voluntary void gives back, and until when. What it keeps is money *held*.
-//! - **place**: where a command stands in the log, the order of everything ([`Place`]).
+//! - **series**: a range of serial numbers with one face value, opened by the operator.
+//! - **order**: an account's request for a quantity of stamps of one series, under an id that the
+//!   caller chose.
+//! - **payment**: one receipt of money, identified by the gateway and its payment id.
+//! - **refund**: money to be returned for one payment. It is *due* until it is *settled*.
+//! - **stamp**: one serial number. A **stamping** puts it on one document, which the ledger knows
+//!   by its digest.
+//! - **policy**: the share that a voluntary void refunds, and the window in which a void is
+//!   allowed. The money that is not refunded is *held*.
+//! - **place**: the position of a command in the log, which totally orders all commands
+//!   ([`Place`]).
 //!
 //! # Invariants
-//! [`invariants`] checks them: after every row of the tables, after every command of a property's random histories, and in the
-//! simulation, on every replica, at short intervals and at the end. The arrows are judged there at every entry.
+//! [`invariants`] checks them after every row of the table tests and after every command of the
+//! property tests. The simulation checks them on every replica, at short intervals and at the end,
+//! and checks state transitions at every entry.
 //!
-//! - A serial number belongs to at most one order, for ever.
+//! - A serial number only ever belongs to one order.
 //! - capacity = issued + voided + reserved + free, for every series.
-//! - received = issued value + held + refund due + refunded, at every log index. A payment stands for issued stamps or is owed back,
-//!   never both.
-//! - A recorded payment never changes; a refund changes once, when it is settled.
-//! - An order moves only along the arrows: `AwaitingPayment → Issued | Cancelled | Expired`, `Expired → Issued`,
-//!   `Issued → Voided`.
-//! - A stamp is on one document at most, for ever, and a document has at most one stamp of an order.
+//! - received = issued value + held + refund due + refunded, at every log index. A payment has
+//!   either issued stamps or a refund, never both.
+//! - A recorded payment never changes. A refund changes once, when it is settled.
+//! - An order makes only these transitions: `AwaitingPayment → Issued | Cancelled | Expired`,
+//!   `Expired → Issued`, `Issued → Voided`.
+//! - A stamp is only ever on one document, and a document has at most one stamp from each order.
 
-// The types are banned by `tests/tidy.rs`; this finds what has no type written beside it.
+// `tests/tidy.rs` bans the float types by name. This lint catches floats whose type is inferred.
 #![deny(clippy::float_arithmetic)]
 
 pub mod command;

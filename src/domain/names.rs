@@ -1,11 +1,12 @@
-//! Newtypes of ids, counts, money and time. A value of one of these has passed its checks; the domain does not repeat them.
+//! Validated newtypes for ids, counts, money and time. A value is checked when it is constructed,
+//! and the domain does not check it again.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::limits;
 
-/// Why a value is not acceptable; the caller knows the field's name.
+/// A validation error. The caller adds the field's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidValue {
     #[error("must have {min} to {max} characters, has {got}")]
@@ -47,7 +48,7 @@ macro_rules! text_name {
     ($(#[$doc:meta])* $name:ident, $max:expr, $allowed:literal, $is_allowed:expr) => {
         $(#[$doc])*
         ///
-        /// Shared, because the rules hand records about by value.
+        /// Reference-counted, because the rules pass records by value.
         #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub struct $name(Arc<str>);
 
@@ -73,7 +74,7 @@ macro_rules! text_name {
 }
 
 text_name!(
-    /// Who buys: an opaque id of the portal's, never a person's name or number.
+    /// The buyer: an opaque id from the portal, never a person's name or number.
     AccountId, limits::ACCOUNT_ID_CHARS_MAX, "A-Z a-z 0-9 . _ -",
     |b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-')
 );
@@ -89,13 +90,13 @@ text_name!(
 );
 
 text_name!(
-    /// What a settled refund is called in the books of whoever paid it out, such as a bank's transfer number; never a person's name
-    /// or account number.
+    /// The payer's reference for a settled refund, such as a bank transfer number. It is never a
+    /// person's name or account number.
     SettlementReference, limits::SETTLEMENT_REFERENCE_CHARS_MAX, "A-Z a-z 0-9 . _ -",
     |b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-')
 );
 
-/// What a payment is known by: unique for ever.
+/// The permanent, unique identifier of a payment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PaymentName {
     pub gateway: Gateway,
@@ -119,7 +120,7 @@ impl OrderId {
     }
 
     /// # Errors
-    /// `text` is no UUID in its hyphenated form.
+    /// `text` is not a UUID in hyphenated form.
     pub fn parse(text: &str) -> Result<Self, InvalidValue> {
         // The hyphenated form alone; its digits may be of either case and name the same id.
         if text.len() != 36 {
@@ -140,7 +141,7 @@ impl fmt::Display for OrderId {
     }
 }
 
-/// SHA-256 of a document, as whoever draws the stamp has it: the ledger never sees the document.
+/// The SHA-256 of a document, computed by the client. The ledger never sees the document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DocumentDigest([u8; 32]);
 
@@ -151,7 +152,7 @@ impl DocumentDigest {
     }
 
     /// # Errors
-    /// `bytes` are not 32.
+    /// `bytes` is not 32 bytes long.
     pub fn new(bytes: &[u8]) -> Result<Self, InvalidValue> {
         bytes.try_into().map(Self).map_err(|_| InvalidValue::Sha256 { got: bytes.len() })
     }
@@ -232,7 +233,7 @@ impl Quantity {
     }
 }
 
-/// Of a whole: 1 to 100.
+/// A percentage from 1 to 100.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Percent(u32);
 
@@ -244,7 +245,7 @@ impl Percent {
         Ok(Self(percent))
     }
 
-    /// Of a constant: anything else does not compile.
+    /// For constants, where a value out of range fails to compile.
     pub(super) const fn of_a_constant(percent: u32) -> Self {
         assert!(percent >= 1 && percent <= 100);
         Self(percent)
@@ -266,7 +267,7 @@ impl Rupiah {
         Self(idr)
     }
 
-    /// An amount that somebody paid: 1 to [`limits::PAYMENT_AMOUNT_IDR_MAX`].
+    /// A paid amount: 1 to [`limits::PAYMENT_AMOUNT_IDR_MAX`].
     ///
     /// # Errors
     /// `idr` is negative, zero or above the limit.
@@ -279,14 +280,14 @@ impl Rupiah {
         self.0
     }
 
-    /// A sum. It stays at the highest value rather than overflow: 18 million payments of the highest amount are more money
-    /// than there is, but if a client reports them, the nodes must go on.
+    /// Saturating addition. It takes 18 million payments of the maximum amount to saturate, which
+    /// is more money than exists, but the nodes must keep running if a client reports them.
     #[must_use]
     pub(super) const fn plus(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
     }
 
-    /// What is left of a sum after a part of it was taken away, which is never more.
+    /// Subtracts `part`, which never exceeds the sum.
     #[must_use]
     pub const fn minus(self, part: Self) -> Self {
         Self(self.0.saturating_sub(part.0))
@@ -317,7 +318,8 @@ impl fmt::Display for Rupiah {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LedgerTime(pub u64);
 
-/// Where a command stands: log index, then offset within the entry. The total order of everything that happened.
+/// The position of a command: its log index and its offset within the entry. Positions totally
+/// order all commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
     pub log_index: u64,

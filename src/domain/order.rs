@@ -1,4 +1,4 @@
-//! An order and the states it moves through.
+//! Orders and their states.
 
 use super::names::{AccountId, LedgerTime, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, StampNumber};
 use super::series::SerialRange;
@@ -35,7 +35,7 @@ pub enum OrderState {
         place: Place,
         at: LedgerTime,
     },
-    /// None of its stamps was used; all of them are void for ever.
+    /// None of its stamps was used, and all are permanently void.
     Voided {
         issue: Issue,
         place: Place,

@@ -1,4 +1,4 @@
-//! One notice of received money, and what became of it.
+//! Payments and their outcomes.
 
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah};
 use super::series::SerialRange;
@@ -13,8 +13,9 @@ pub struct Payment {
     pub recorded_at: LedgerTime,
 }
 
-/// In order of precedence after `Applied`: the first reason that applies is recorded. All but `Applied` are owed back whole, as a
-/// [`Refund`](super::Refund). The proto files keep the same order.
+/// After `Applied`, listed in order of precedence: the first reason that applies is recorded. Every
+/// outcome except `Applied` creates a [`Refund`](super::Refund) of the full amount. The proto files
+/// keep the same order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PaymentOutcome {
     Applied(SerialRange),

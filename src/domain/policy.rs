@@ -1,5 +1,6 @@
-//! What a voluntary void gives back, and until when it may be asked for. One policy is in force at a time, for all series; the
-//! older ones stay, so that a repeated [`SetPolicy`](super::Command::SetPolicy) has its answer.
+//! Void policy: the share that a voluntary void refunds, and the window in which it is allowed. One
+//! policy is in force at a time, for all series. Older ones are kept, so that a retried
+//! [`SetPolicy`](super::Command::SetPolicy) gets its original reply.
 
 use super::names::{InvalidValue, LedgerTime, Percent, Place, Rupiah, checked_range};
 use crate::limits;
@@ -29,7 +30,8 @@ impl PolicyTerms {
         void_window_ms: limits::VOID_WINDOW_MS_DEFAULT,
     };
 
-    /// The one way in, for operators and for the log. Milliseconds are signed on the wire and unsigned in the log.
+    /// The only constructor, for both operator requests and the log. Milliseconds are signed on the
+    /// wire and unsigned in the log.
     ///
     /// # Errors
     /// Names the first term, in the order of the arguments, that breaks its limit.

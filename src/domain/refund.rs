@@ -1,14 +1,14 @@
-//! Money that is owed back for one payment, until it is settled.
+//! Refunds: money that is due for one payment until it is settled.
 //!
-//! A payment that could not issue stamps is owed back whole, from the entry on that recorded it; the payment of a voided order is
-//! owed back in part, by the policy that was in force.
+//! A payment that could not issue stamps is due in full, from the entry that recorded it. For a
+//! voided order, the share that is due is set by the policy in force at the void.
 
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
 use super::payment::PaymentOutcome;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refund {
-    /// What it is known by: a payment is owed back at most once.
+    /// Identifies the refund, because a payment has at most one.
     pub payment: PaymentName,
     pub order: OrderId,
     pub amount: Rupiah,
@@ -19,16 +19,16 @@ pub struct Refund {
     pub settled: Option<Settlement>,
 }
 
-/// The money went back.
+/// The payout of a refund.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settlement {
-    /// The transfer's name in the books of whoever paid it out.
+    /// The payer's reference for the transfer.
     pub reference: SettlementReference,
     pub place: Place,
     pub at: LedgerTime,
 }
 
-/// Why: as the payment's outcome says, or because its order was voided later.
+/// The cause of a refund: the payment's outcome, or a later void of its order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RefundReason {
     OrderUnknown,
@@ -68,7 +68,7 @@ impl RefundReason {
         }
     }
 
-    /// Of a payment that issued nothing; none if it issued stamps.
+    /// The reason for a payment that issued nothing, or `None` if it issued stamps.
     #[must_use]
     pub const fn of(outcome: &PaymentOutcome) -> Option<Self> {
         match outcome {

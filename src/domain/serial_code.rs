@@ -1,4 +1,4 @@
-//! The printed code of a stamp: 22 characters that a clerk can type and only the holder of the key can make.
+//! Printed stamp codes: 22 characters that a clerk can type and only the key's holder can generate.
 //!
 //! ```text
 //! characters  1-3   4-12    13-21  22
@@ -10,11 +10,12 @@
 //!   `0123456789ABCDEFGHJKMNPQRSTVWXYZ`.
 //! - **tag**: `keyed_hash(key, series as 3 ASCII bytes || number as u64, big-endian)` of BLAKE3; its first 45 bits (the most
 //!   significant bits of the first six bytes) as nine digits in the same alphabet, most significant first.
-//! - **check**: ISO 7064 MOD 37,36 over the 21 characters before it, with `0-9A-Z` as 0 to 35. It catches a slip of the hand
-//!   without the key.
+//! - **check**: ISO 7064 MOD 37,36 over the 21 characters before it, with `0-9A-Z` as 0 to 35. It
+//!   catches typing errors without the key.
 //!
-//! The ledger stores numbers alone; codes are made at the edge. A code has one spelling: upper case, no spaces. The vectors in
-//! `tests/domain/serial_code.rs` are frozen: printed codes outlive any version of this file.
+//! The ledger stores only numbers, and the request handler generates the codes. A code has one
+//! spelling: upper case, no spaces. The vectors in `tests/domain/serial_code.rs` are frozen,
+//! because printed codes outlive any version of this file.
 
 use std::fmt;
 
@@ -28,10 +29,10 @@ const TAG_CHARS: usize = 9;
 const CHECK_AT: usize = SERIES_CHARS + NUMBER_CHARS + TAG_CHARS;
 
 const CROCKFORD: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
-/// BLAKE3 `derive_key` context of the key check: what it tells cannot be used to make tags.
+/// BLAKE3 `derive_key` context of the key check. The derived value cannot be used to make tags.
 const KEY_CHECK_CONTEXT: &str = "stampede 2026-11-23 serial key check v1";
 
-/// The secret behind the tags. Whoever has it can make codes of any stamp.
+/// The secret key of the tags. Its holder can generate the code of any stamp.
 #[derive(Clone)]
 pub struct SerialKey([u8; 32]);
 
@@ -41,14 +42,14 @@ impl SerialKey {
         Self(bytes)
     }
 
-    /// Names this key without telling it.
+    /// A fingerprint that identifies this key without revealing it.
     #[must_use]
     pub fn key_check(&self) -> KeyCheck {
         let [a, b, c, d, e, f, g, h, ..] = blake3::derive_key(KEY_CHECK_CONTEXT, &self.0);
         [a, b, c, d, e, f, g, h]
     }
 
-    /// A key for another purpose, which tells nothing of this one: `context` names the purpose, as BLAKE3's `derive_key` wants it.
+    /// Derives an independent key. `context` names its purpose, as BLAKE3's `derive_key` requires.
     #[must_use]
     pub fn derive(&self, context: &str) -> [u8; 32] {
         blake3::derive_key(context, &self.0)
@@ -86,14 +87,14 @@ impl fmt::Display for SerialCode {
     }
 }
 
-/// Why a text is no code of ours. To the public all three are one answer: forged.
+/// The reason that a code is invalid. The public API reports all three as forged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Forged {
-    #[error("not 22 characters of the code's alphabet")]
+    #[error("not 22 characters from the code alphabet")]
     Malformed,
-    #[error("mistyped: the check character does not fit")]
+    #[error("mistyped: the check character does not match")]
     Mistyped,
-    #[error("not made with this key")]
+    #[error("not generated with this key")]
     NotOurs,
 }
 
@@ -130,7 +131,7 @@ pub fn verify(key: &SerialKey, text: &str) -> Result<(SeriesCode, StampNumber), 
     Ok((series, number))
 }
 
-/// Compares all bytes whatever they are, so that the time does not tell a forger how many of a tag were right.
+/// Compares in constant time, so that timing does not reveal how much of a tag was right.
 fn same_in_constant_time(ours: &[u8; TAG_CHARS], theirs: &[u8]) -> bool {
     ours.iter().zip(theirs).fold(0, |different, (a, b)| different | (a ^ b)) == 0
 }

@@ -1,10 +1,10 @@
-//! A run of serial numbers of one face value. Numbers are issued in their order, each once.
+//! Series: ranges of serial numbers with one face value. Numbers are issued in order, each once.
 
 use super::names::{InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range};
 use crate::limits;
 
-/// Names the key that a series' codes are made with, without telling it: two nodes with different keys would print
-/// different codes for one stamp.
+/// Fingerprint of the serial key of a series, which does not reveal the key. Two nodes with
+/// different keys would print different codes for one stamp.
 pub type KeyCheck = [u8; 8];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,8 +76,8 @@ impl Series {
 
     /// Issues the next free stamps. The caller has seen that there are enough.
     pub(super) fn issue(&mut self, quantity: Quantity) -> SerialRange {
-        let first =
-            StampNumber::new(self.first_number.get() + self.given_out()).expect("SeriesTerms leave room for the last number");
+        let first = StampNumber::new(self.first_number.get() + self.given_out())
+            .expect("SeriesTerms ensures that the last number is valid");
         self.issued += u64::from(quantity.get());
         SerialRange { series: self.code, first, quantity }
     }
@@ -132,8 +132,8 @@ pub struct InvalidTerm {
 }
 
 impl SeriesTerms {
-    /// The one way in, for operators and for the log. The face value is of one stamp, in rupiah; whole rupiah and milliseconds
-    /// are signed on the wire and unsigned in the log.
+    /// The only constructor, for both operator requests and the log. The face value is per stamp,
+    /// in rupiah. Rupiah and milliseconds are signed on the wire and unsigned in the log.
     ///
     /// # Errors
     /// Names the first term, in the order of the arguments, that breaks its limit.
@@ -148,8 +148,8 @@ impl SeriesTerms {
         let within = |field, got, min, max| checked_range(got, min, max).map_err(|limit| InvalidTerm { field, limit });
         let capacity = within("capacity", capacity.into(), 1, limits::SERIES_CAPACITY_MAX)?;
         // The last number is first + capacity - 1: without the 1 here the highest number could never be issued.
-        let room = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
-        within("capacity", capacity.into(), 1, room)?;
+        let numbers_left = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
+        within("capacity", capacity.into(), 1, numbers_left)?;
         let face_value = within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;
         let (min, max) = (limits::PAYMENT_WINDOW_MS_MIN, limits::PAYMENT_WINDOW_MS_MAX);
         let payment_window_ms = within("payment_window_ms", payment_window_ms.into(), min, max)?;

@@ -1,7 +1,7 @@
-//! Sums over the whole ledger, kept as it changes, so that money and stamps can be checked at every log index.
+//! Running totals of the ledger, so that money and stamps can be checked at every log index.
 //!
-//! Money is kept as sums of all that ever happened, which only grow; what is there now is the difference of two of them. A sum that
-//! has no room for more stays at its highest value ([`Rupiah`]), and all nodes agree on it.
+//! Money is kept as cumulative sums that only grow, and a current balance is the difference of two
+//! of them. A sum saturates rather than overflows ([`Rupiah`]), identically on all nodes.
 
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
@@ -26,16 +26,16 @@ pub struct Totals {
     pub refunds: u64,
     pub refunds_settled: u64,
     pub received: Rupiah,
-    /// Of all orders that were ever issued.
+    /// The value of all orders ever issued.
     pub issued_ever: Rupiah,
-    /// Of those that were voided.
+    /// The value of all voided orders.
     pub voided_value: Rupiah,
-    /// What the voids did not give back.
+    /// The part of the voided value that was not refunded.
     pub held: Rupiah,
     /// All refunds that ever fell due.
     pub due_ever: Rupiah,
     pub refunded: Rupiah,
-    /// Of the policy in force; 0 is the one that no one set.
+    /// The version of the policy in force. 0 is the initial policy.
     pub policy_version: u32,
     /// The ledger's clock: the highest time that any entry carried.
     pub ledger_time: LedgerTime,
@@ -66,7 +66,7 @@ impl PaymentCounts {
         }
     }
 
-    /// That issued nothing.
+    /// The number of payments that issued nothing.
     #[must_use]
     pub const fn refund_due(&self) -> u64 {
         let Self { applied: _, order_unknown, order_cancelled, order_voided, already_paid, wrong_amount, no_stock } = *self;
@@ -81,7 +81,7 @@ impl Totals {
         self.issued_ever.minus(self.voided_value)
     }
 
-    /// What is owed back now.
+    /// The sum of the refunds that are due now.
     #[must_use]
     pub const fn refund_due(&self) -> Rupiah {
         self.due_ever.minus(self.refunded)

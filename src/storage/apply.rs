@@ -1,5 +1,5 @@
-//! What committed entries do to a ledger: shared by every ledger store, on disk and in the simulation, so that all of them
-//! count time and digest alike, and leave the same audit record.
+//! Application of committed entries to a ledger. The RocksDB store and the simulated store share
+//! this code, so they compute the same ledger time, state digest and audit records.
 
 use super::audit_record::AuditName;
 use super::codec::{Audited, encode_audited};
@@ -11,33 +11,34 @@ use crate::domain::{self, Change, LedgerView, OrderId, OrderState, Overlay, Plac
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppliedEntry {
-    /// One for each command; none for blank and membership entries.
+    /// One reply per command. Empty for blank and membership entries.
     pub replies: Vec<Reply>,
-    /// One for each changed record.
+    /// One edit per changed record.
     pub edits: Vec<Edit>,
-    /// `records[i]` is the record that `edits[i]` leaves, as it is stored.
+    /// `records[i]` is the stored form of the record after `edits[i]`.
     pub records: Vec<EncodedRecord>,
-    /// What the entry came to, as it is stored.
+    /// The stored form of the entry's audit record.
     pub audit: EncodedRecord,
 }
 
-/// Applies `entry` to `overlay`, and brings `meta` to it: position, membership, digest, head of the audit record. Writes nothing.
+/// Applies `entry` to `overlay` and updates the position, membership, digest and audit head in
+/// `meta`. Writes nothing to disk.
 ///
 /// # Errors
-/// The view could not be read; `overlay` and `meta` are then good for nothing.
+/// The view could not be read. The caller must then discard `overlay` and `meta`.
 pub fn apply_entry<V: LedgerView>(
     overlay: &mut Overlay<'_, V>,
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<AppliedEntry, V::Error> {
-    let (mut replies, mut expired, mut of_cluster) = (Vec::new(), Vec::new(), None);
+    let (mut replies, mut expired, mut cluster_outcome) = (Vec::new(), Vec::new(), None);
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
             (replies, expired) = apply_batch(overlay, entry.position.index, batch)?;
             if let Some(command) = &batch.cluster {
                 let now = overlay.totals()?.ledger_time;
-                of_cluster = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));
+                cluster_outcome = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));
             }
         }
         EntryBody::Membership(membership) => {
@@ -61,7 +62,7 @@ pub fn apply_entry<V: LedgerView>(
             batch,
             replies: replies.iter().collect(),
             expired: expired.iter().map(|(offset, orders)| (*offset, orders.as_slice())).collect(),
-            cluster: of_cluster,
+            cluster: cluster_outcome,
         },
         EntryBody::Membership(membership) => Audited::Membership(membership),
     };
@@ -73,7 +74,7 @@ pub fn apply_entry<V: LedgerView>(
     Ok(AppliedEntry { replies, edits, records, audit })
 }
 
-/// Of an `ExpireOrders`: its offset, and what it expired.
+/// The offset of an `ExpireOrders` command, and the orders that it expired.
 type Expired = (u32, Vec<OrderId>);
 
 fn apply_batch<V: LedgerView>(
@@ -100,7 +101,8 @@ fn apply_batch<V: LedgerView>(
     Ok((replies, all_expired))
 }
 
-/// The order that a change expires: who was told nothing, because nobody had asked.
+/// Returns the order that `change` expires, if any. No client receives a reply for an expiry, so
+/// the audit record lists these orders.
 fn expired(change: &Change) -> Option<OrderId> {
     match change {
         Change::Order(order) if matches!(order.state, OrderState::Expired { .. }) => Some(order.id),
@@ -108,7 +110,7 @@ fn expired(change: &Change) -> Option<OrderId> {
     }
 }
 
-/// Totals that are all zero were never written: they are those of an empty ledger.
+/// All-zero totals belong to an empty ledger and were never written.
 fn is_stored(before: &Change) -> bool {
     !matches!(before, Change::Totals(totals) if *totals == domain::Totals::default())
 }

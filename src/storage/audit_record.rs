@@ -1,15 +1,15 @@
-//! Types of the audit record, shared by the codec, the state digest and [`super::audit`].
+//! Audit record types, shared by the codec, the state digest and [`super::audit`].
 
 use super::cluster::ClusterOutcome;
 use super::{CommandBatch, LogPosition, Membership};
 use crate::domain::{Command, LedgerTime, OrderId, Reply};
 
-/// What an audit record is called: the BLAKE3 of its bytes.
+/// The BLAKE3 hash of an audit record's bytes. Exports call it the record's `name`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct AuditName(pub [u8; 32]);
 
 impl AuditName {
-    /// What the first record names as the one before it.
+    /// The previous hash of the first record.
     pub const GENESIS: Self = Self([0; 32]);
 
     #[must_use]
@@ -30,12 +30,12 @@ impl std::fmt::Display for AuditName {
     }
 }
 
-/// What one log entry came to.
+/// A log entry and its result.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AuditRecord {
     pub position: LogPosition,
     pub previous: AuditName,
-    /// After the entry.
+    /// The ledger time after the entry.
     pub ledger_time: LedgerTime,
     pub body: AuditBody,
 }
@@ -43,18 +43,18 @@ pub struct AuditRecord {
 #[derive(Debug, Clone, PartialEq)]
 pub enum AuditBody {
     Blank,
-    /// `batch`: what stands in the log; `commands`: the same with what came of each.
+    /// `batch` is the payload of the log entry. `commands` pairs each command with its result.
     Commands {
         batch: CommandBatch,
         commands: Vec<AuditedCommand>,
-        /// Of the batch's cluster command, if it has one.
+        /// The outcome of the batch's cluster command, if it has one.
         cluster: Option<ClusterOutcome>,
     },
     Membership(Membership),
 }
 
 impl AuditBody {
-    /// Of an entry that carries none: none.
+    /// Empty for blank and membership entries.
     #[must_use]
     pub fn commands(&self) -> &[AuditedCommand] {
         match self {
@@ -68,6 +68,6 @@ impl AuditBody {
 pub struct AuditedCommand {
     pub command: Command,
     pub reply: Reply,
-    /// What an `ExpireOrders` expired, oldest expiry first; of any other command none.
+    /// The orders that an `ExpireOrders` expired, oldest expiry first. Empty for other commands.
     pub expired: Vec<OrderId>,
 }

@@ -1,10 +1,11 @@
-//! What a cluster knows of its members beyond who they are: which ids are spent, and by which tokens new nodes may join.
+//! Node id allocation and join tokens.
 //!
-//! It is the cluster's state, not the ledger's: the domain does not know of it. It stands beside the membership in the ledger's
-//! meta, changes with the log like all that is replicated, and its commands leave audit records, outcomes included.
+//! This state belongs to the cluster, and the domain does not see it. It is stored next to the
+//! membership in the ledger's metadata and replicated through the log. Its commands and their
+//! outcomes are audited like any others.
 //!
-//! - An id is minted here, once, and is below `next_node_id` from then on: it is never given again.
-//! - The id of a node that was admitted and is no member yet is neither of a member nor of one that was removed.
+//! - Each node id is allocated once. It then lies below `next_node_id` and is never reused.
+//! - A node that was admitted but has not joined yet counts as neither a member nor removed.
 
 use std::collections::BTreeMap;
 
@@ -12,15 +13,15 @@ use crate::domain::LedgerTime;
 use crate::limits;
 use crate::storage::{AppliedMembership, Membership};
 
-/// Chosen by whoever asks for the token.
+/// Chosen by the caller that requests the token.
 pub type TokenId = [u8; 16];
-/// What a node without an id calls itself.
+/// The identifier that a joining node generates for itself before it has a node id.
 pub type Joiner = [u8; 16];
 
-/// Beside the domain's commands, in entries of their own.
+/// A command on the cluster state. It never shares a log entry with ledger commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClusterCommand {
-    /// `secret`: BLAKE3 of what a node has to present.
+    /// `secret` is the BLAKE3 hash of the secret that the joining node must present.
     IssueToken {
         token: TokenId,
         secret: [u8; 32],
@@ -42,22 +43,22 @@ pub enum ClusterOutcome {
 /// In order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterRefusal {
-    #[error("no such token: it was never issued, has expired, or its node has got its vote or was removed")]
+    #[error("unknown token: it was never issued or has expired, or its node became a voter or was removed")]
     TokenUnknown,
-    #[error("the token has admitted another node, or stands for another secret: a token is for one")]
+    #[error("the token already admitted another node, or has a different secret: a token is for one node only")]
     TokenUsed,
     #[error("the token has expired")]
     TokenExpired,
-    #[error("{} tokens are open: let some expire", limits::JOIN_TOKENS_MAX)]
+    #[error("the limit of {} outstanding tokens is reached: wait for some to expire", limits::JOIN_TOKENS_MAX)]
     TokensFull,
-    #[error("all node ids are spent")]
+    #[error("all node ids are used up")]
     IdsExhausted,
 }
 
 impl ClusterRefusal {
     pub const ALL: [Self; 5] = [Self::TokenUnknown, Self::TokenUsed, Self::TokenExpired, Self::TokensFull, Self::IdsExhausted];
 
-    /// As it is stored and told.
+    /// The stable name, as stored and as returned to clients.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -70,10 +71,10 @@ impl ClusterRefusal {
     }
 }
 
-/// See the module's comment.
+/// Allocated node ids and outstanding join tokens.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterState {
-    /// Every id that was given since the first change of the membership is below; 0 before that.
+    /// Greater than every id allocated so far, or 0 until the first membership change or admission.
     pub next_node_id: u64,
     pub tokens: BTreeMap<TokenId, Token>,
 }
@@ -85,26 +86,28 @@ pub struct Token {
     pub admitted: Option<Admitted>,
 }
 
-/// Who joined by a token.
+/// The node that a token admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Admitted {
     pub joiner: Joiner,
     pub node_id: u64,
-    /// It has been in a membership: when it no longer is, it was removed.
+    /// The node has appeared in a membership, so its absence from a later one means removal.
     pub was_member: bool,
 }
 
 impl ClusterState {
-    /// Before every other effect of the entry but its time, which `now` is.
+    /// Applies `command`. `now` is the entry's ledger time, the only effect of the entry that
+    /// precedes this call.
     pub(super) fn apply(
         &mut self,
         command: &ClusterCommand,
         membership: Option<&AppliedMembership>,
         now: LedgerTime,
     ) -> ClusterOutcome {
-        // At its expiry a token is good no more. Who was admitted and is no member yet may ask again for a while.
-        let is_awaited = |token: &Token| token.admitted.is_some_and(|admitted| !admitted.was_member);
-        let forgotten_at = |token: &Token| match is_awaited(token) {
+        // A token is dropped at its expiry. If its node was admitted but is not a member yet, the
+        // token is kept for a while longer, so that the node can retry.
+        let is_pending = |token: &Token| token.admitted.is_some_and(|admitted| !admitted.was_member);
+        let forgotten_at = |token: &Token| match is_pending(token) {
             true => token.expires_at.0.saturating_add(limits::JOIN_TOKEN_VALID_MS_MAX),
             false => token.expires_at.0,
         };
@@ -123,16 +126,16 @@ impl ClusterState {
         valid_for_ms: u64,
         now: LedgerTime,
     ) -> Result<ClusterOutcome, ClusterRefusal> {
-        let told = |token: &Token| ClusterOutcome::TokenIssued { expires_at: token.expires_at };
+        let outcome = |token: &Token| ClusterOutcome::TokenIssued { expires_at: token.expires_at };
         if let Some(issued) = self.tokens.get(&token) {
-            return if issued.secret == secret { Ok(told(issued)) } else { Err(ClusterRefusal::TokenUsed) };
+            return if issued.secret == secret { Ok(outcome(issued)) } else { Err(ClusterRefusal::TokenUsed) };
         }
         if self.tokens.len() >= limits::JOIN_TOKENS_MAX {
             return Err(ClusterRefusal::TokensFull);
         }
         let issued = Token { secret, expires_at: LedgerTime(now.0.saturating_add(valid_for_ms)), admitted: None };
         self.tokens.insert(token, issued);
-        Ok(told(&issued))
+        Ok(outcome(&issued))
     }
 
     fn admit(
@@ -145,10 +148,10 @@ impl ClusterState {
         let node_id = self.next_node_id(membership);
         let token = self.tokens.get_mut(&token).ok_or(ClusterRefusal::TokenUnknown)?;
         let node_id = match token.admitted {
-            // Also after the expiry: it has its id, and may not have heard of it.
+            // Succeeds even after the expiry: the node has an id but may have missed the response.
             Some(admitted) if admitted.joiner == joiner => admitted.node_id,
             Some(_) => return Err(ClusterRefusal::TokenUsed),
-            // At the very moment of the expiry it is over.
+            // The token is already invalid at the instant of its expiry.
             None if token.expires_at <= now => return Err(ClusterRefusal::TokenExpired),
             None if node_id > limits::NODE_ID_MAX => return Err(ClusterRefusal::IdsExhausted),
             None => {
@@ -160,9 +163,10 @@ impl ClusterState {
         Ok(ClusterOutcome::NodeAdmitted { node_id })
     }
 
-    /// A new membership takes the place of `before`.
+    /// Records that membership `after` replaces `before`.
     pub(super) fn membership_changes(&mut self, before: Option<&AppliedMembership>, after: &Membership) {
-        // The first one, that of `init`, leaves no record: ledgers without a change stay as they were in format 3.
+        // The first membership, from `init`, leaves no cluster record. A ledger whose membership
+        // never changed thus keeps its format 3 encoding.
         if before.is_some_and(|before| before.membership.is_some()) {
             self.next_node_id = self.next_node_id(before).max(above_all(after));
         }
@@ -173,26 +177,27 @@ impl ClusterState {
             let stays = is_member(admitted.node_id);
             let was_removed = admitted.was_member && !stays;
             admitted.was_member |= stays;
-            // Who has a vote may have used it: whoever asks for that id once more has lost its disk, and must not get it again.
+            // A voter may have voted. If it asks for its id again it has lost its disk, and must
+            // not get the same id.
             !was_removed && !is_voter(admitted.node_id)
         });
     }
 
-    /// Above every id that was ever given.
+    /// Returns an id greater than every id ever allocated.
     #[must_use]
     pub fn next_node_id(&self, membership: Option<&AppliedMembership>) -> u64 {
         let members = membership.and_then(|applied| applied.membership.as_ref()).map_or(1, above_all);
         self.next_node_id.max(members)
     }
 
-    /// Whether the id was a member's and is none's any more: it never will be again.
+    /// Returns whether the id belonged to a member that has left. Such an id is never used again.
     #[must_use]
     pub fn was_removed(&self, node_id: u64, membership: Option<&AppliedMembership>) -> bool {
         let nodes = membership.and_then(|applied| applied.membership.as_ref()).map_or(&[][..], |membership| &membership.nodes);
         let is_member = nodes.iter().any(|node| node.node_id == node_id);
-        let is_awaited = self.tokens.values().any(|token| token.admitted.is_some_and(|admitted| admitted.node_id == node_id));
-        // With gaps between the ids of `init`, one that nobody ever had counts as removed: nobody may have it.
-        !is_member && !is_awaited && !nodes.is_empty() && (1..self.next_node_id(membership)).contains(&node_id)
+        let is_pending = self.tokens.values().any(|token| token.admitted.is_some_and(|admitted| admitted.node_id == node_id));
+        // An id that `init` skipped also counts as removed, because no node may take it.
+        !is_member && !is_pending && !nodes.is_empty() && (1..self.next_node_id(membership)).contains(&node_id)
     }
 }
 
@@ -229,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_is_minted_once_for_one_node_and_told_again_to_the_same() {
+    fn id_is_allocated_once_and_retry_gets_same_id() {
         let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
         let mut apply = |command, at| state.apply(&command, Some(&three), at);
         let refused = ClusterOutcome::Refused;
@@ -242,11 +247,11 @@ mod tests {
         assert_eq!(apply(admit(2, 2), NOW), admitted(5), "while 4 is not a member yet");
         apply(issue(3), NOW);
         assert_eq!(apply(admit(3, 3), LedgerTime(1_500)), refused(ClusterRefusal::TokenUnknown), "it has expired and is gone");
-        assert_eq!(apply(admit(1, 1), LedgerTime(9_000)), admitted(4), "it may not have heard of it yet");
+        assert_eq!(apply(admit(1, 1), LedgerTime(9_000)), admitted(4), "the node may have missed the response");
     }
 
     #[test]
-    fn the_id_of_a_removed_member_is_never_minted_again() {
+    fn removed_id_is_never_reused() {
         let mut state = ClusterState::default();
         state.membership_changes(None, &of(&[1, 2, 3]));
         assert_eq!(state, ClusterState::default(), "as in format 3");
@@ -255,7 +260,7 @@ mod tests {
         assert!(state.was_removed(3, Some(&two)) && !state.was_removed(2, Some(&two)) && !state.was_removed(4, Some(&two)));
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
-        assert!(!state.was_removed(4, Some(&two)), "it is on its way");
+        assert!(!state.was_removed(4, Some(&two)), "it is still joining");
         let with_learner = Membership { nodes: of(&[1, 2, 4]).nodes, ..of(&[1, 2]) };
         state.membership_changes(Some(&two), &with_learner);
         state.membership_changes(Some(&applied(&[1, 2, 4])), &of(&[1, 2]));
@@ -266,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_a_vote_is_not_told_its_id_again() {
+    fn voter_cannot_get_its_id_again() {
         let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
@@ -274,7 +279,7 @@ mod tests {
         state.membership_changes(Some(&three), &with_learner);
         let four = AppliedMembership { position: None, membership: Some(with_learner) };
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
-        // Already while the change is joint.
+        // This already holds during the joint configuration.
         let joint = Membership {
             voter_sets: [of(&[1, 2, 3]), of(&[1, 2, 4])].map(|of| of.voter_sets[0].clone()).into(),
             ..of(&[1, 2, 3, 4])
@@ -285,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn open_tokens_are_bounded_and_make_room_when_they_expire() {
+    fn outstanding_tokens_are_bounded_until_they_expire() {
         let (mut state, three) = (ClusterState::default(), applied(&[1, 2, 3]));
         let most = u8::try_from(limits::JOIN_TOKENS_MAX).unwrap();
         for token in 0..most {

@@ -1,14 +1,16 @@
-//! Named points at which a test may kill the process: `tests/storage/crash.rs` stops at each and opens what is left. The
-//! kernel lives on and keeps what was written, so this shows the order of steps and not their syncs: a power cut may lose what
-//! was not synced, which the simulation's disks do, and the tests that cut files short.
+//! Crash points: named places at which a test can abort the process.
 //!
-//! They are there where debug assertions are, so that one build serves all tests; a release has none. A drill arms one while the
-//! process runs.
+//! `tests/storage/crash.rs` aborts at each point and reopens the data. The kernel keeps unsynced
+//! writes across a process crash, so this tests the order of the steps but not their syncs. The
+//! simulated disks and the tests that truncate files cover power cuts, which lose unsynced data.
+//!
+//! Crash points are compiled in with debug assertions, so one build serves all tests and a release
+//! has none. A drill arms a point in a running process.
 
-/// Names the point at which the process shall abort.
+/// The environment variable that names the point at which to abort.
 pub const VARIABLE: &str = "STAMPEDE_CRASH_POINT";
 
-/// Every point; the test goes through them, so none is without its expectation.
+/// All crash points. The test iterates over them, so each must have an expected outcome.
 pub const POINTS: [&str; 24] = [
     "data_dir.create.after_log",
     "ledger.create.before_current",
@@ -36,25 +38,25 @@ pub const POINTS: [&str; 24] = [
     "snapshot.install.after_adopt",
 ];
 
-/// The point at which the process aborts; as the environment has it until it is armed anew.
+/// The armed point. It comes from the environment until a drill replaces it.
 #[cfg(debug_assertions)]
 static ARMED: std::sync::LazyLock<arc_swap::ArcSwapOption<String>> = std::sync::LazyLock::new(|| {
     let named = std::env::var(VARIABLE).ok();
     arc_swap::ArcSwapOption::from_pointee(named)
 });
 
-/// From now on the process aborts at `point`, and at no other.
+/// Arms `point` and disarms any other.
 #[cfg(feature = "drill-controls")]
 pub fn arm(point: Option<&'static str>) {
     ARMED.store(point.map(|point| std::sync::Arc::new(point.to_owned())));
 }
 
-/// Aborts if `point` is the armed one: no destructor runs, no buffer of the process is flushed.
+/// Aborts the process if `point` is armed. No destructor runs and no user-space buffer is flushed.
 #[cfg(debug_assertions)]
 pub fn reach(point: &'static str) {
     debug_assert!(POINTS.contains(&point), "crash point {point} is not listed");
     if ARMED.load().as_deref().is_some_and(|armed| armed == point) {
-        // For the drill, which must tell this abort from others.
+        // The drill uses this line to distinguish this abort from others.
         eprintln!("crash point {point}");
         std::process::abort();
     }

@@ -1,19 +1,21 @@
-//! The data directory of a node, and who it belongs to.
+//! Data directory of a node: its layout, lock and identity.
 //!
 //! ```text
 //! LOCK        held while a process uses the directory
-//! NODE        NodeIdentity: format version, node id, cluster; written last of all, synced before the node's first vote
-//! JOINER      of a node that joins by a token: what it calls itself until it has an id and a cluster
+//! NODE        NodeIdentity (format version, node id, cluster); created last,
+//!             and synced before the node's first vote
+//! JOINER      a joining node's own identifier, until it has an id and a cluster
 //! log/        RocksDB: the Raft log
-//! ledger/     CURRENT names the generation in use; one RocksDB for each generation
+//! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/
 //! ```
-//! A directory belongs to one node id for ever, and to one cluster once it was initialised. An emptied directory is a new
-//! node: its old id must not be used again, because the node has forgotten what it voted for.
+//! A directory belongs to one node id permanently, and to one cluster once it is initialised. A
+//! wiped directory is a new node. It must not reuse its old id, because it has forgotten its votes.
 //!
-//! A part that is missing is therefore never read as "nothing there". With `NODE`, log and ledger must be there too: they were
-//! made before it. Without it, they must be empty: that is what a crash in the middle of the first start leaves, and it is
-//! gone on with. (Snapshots may go: the ledger makes new ones.)
+//! A missing part is therefore never treated as empty. If `NODE` exists, the log and the ledger
+//! must exist too, because they were created before it. If `NODE` is missing, they must be empty: a
+//! crash during the first start leaves that state, and the next start resumes from it. Only
+//! snapshots may be missing, because the ledger can build new ones.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::path::{Path, PathBuf};
@@ -36,24 +38,26 @@ const JOINER: &str = "JOINER";
 pub struct DataDir {
     path: PathBuf,
     identity: Mutex<NodeIdentity>,
-    /// The kernel unlocks it after a crash.
+    /// The kernel releases the lock after a crash.
     lock: File,
 }
 
 impl Drop for DataDir {
     fn drop(&mut self) {
-        // Closing alone would not do while a child of this process, just forked, still has the file open. Nothing is lost if
-        // it fails: the lock ends with the process.
+        // Closing the file does not release the lock while a freshly forked child still has it
+        // open. A failure is harmless, because the lock ends with the process.
         let _ = self.lock.unlock();
     }
 }
 
 impl DataDir {
-    /// Locks the directory for `node_id`; an empty or missing one becomes this node's.
+    /// Locks the directory for `node_id`. An empty or missing directory is initialised for this
+    /// node.
     ///
     /// # Errors
-    /// [`StorageError::Unusable`]: another process has it, it is another node's, or of another format.
-    /// [`StorageError::Corrupt`]: `NODE` is damaged, or missing where it must be.
+    /// - [`StorageError::Unusable`] if another process has the lock, or the directory belongs to
+    ///   another node or has an unsupported format.
+    /// - [`StorageError::Corrupt`] if `NODE` is corrupt, or is missing although there is data.
     pub fn open(path: &Path, node_id: u64) -> Result<Self, StorageError> {
         create_dir_durably(path)?;
         let lock = lock(path)?;
@@ -62,7 +66,7 @@ impl DataDir {
         match found {
             None => data.create(node_id)?,
             Some(found) => {
-                // Before anything of this version is written behind it.
+                // Upgrade the format version before any data is written in the new format.
                 let present = NodeIdentity { format_version: FORMAT_VERSION, ..found };
                 data.replace_identity(&mut data.identity_lock(), present, || ())?;
                 data.forget_joiner()?;
@@ -71,21 +75,21 @@ impl DataDir {
         Ok(data)
     }
 
-    /// What `NODE` says, of a directory that need not be opened; `None` of an empty or a missing one.
+    /// Reads `NODE` without locking the directory. Returns `None` if there is no such file.
     ///
     /// # Errors
-    /// `NODE` cannot be read, is damaged, or of another format.
+    /// `NODE` is unreadable, corrupt or in an unsupported format.
     pub fn identity_at(path: &Path) -> Result<Option<NodeIdentity>, StorageError> {
         let Some(bytes) = read_file(&path.join(NODE))? else { return Ok(None) };
         let identity = decode_identity(path, &bytes)?;
         Ok(Some(identity))
     }
 
-    /// What a node that has no id yet calls itself, made up once and kept here: it asks for its id again under the same.
-    /// `make` is asked the first time.
+    /// Returns the identifier under which a node requests its node id. The first call generates it
+    /// with `make` and persists it, so that retries use the same identifier.
     ///
     /// # Errors
-    /// It cannot be read or saved.
+    /// The file cannot be read or written.
     pub fn joiner(path: &Path, make: impl FnOnce() -> [u8; 16]) -> Result<[u8; 16], StorageError> {
         create_dir_durably(path)?;
         if let Some(bytes) = read_file(&path.join(JOINER))? {
@@ -97,7 +101,7 @@ impl DataDir {
         Ok(joiner)
     }
 
-    /// The first start: makes the stores, then `NODE`.
+    /// Initialises the directory on the first start: creates the stores, then `NODE`.
     fn create(&self, node_id: u64) -> Result<(), StorageError> {
         create_dir(&self.log_path())?;
         refuse_remains(&self.log_path())?;
@@ -111,7 +115,7 @@ impl DataDir {
             return Err(self.without_node("ledger"));
         }
         drop((log, ledger));
-        // The names of what `NODE` will demand, before it does.
+        // Make the directory entries durable before `NODE`, which requires them.
         sync_dir(&self.log_path())?;
         sync_dir(&self.path)?;
         let new = NodeIdentity { format_version: FORMAT_VERSION, node_id, ..NodeIdentity::default() };
@@ -123,13 +127,14 @@ impl DataDir {
     }
 
     fn without_node(&self, part: &str) -> StorageError {
-        self.incomplete(&format!("it has a {part} that is not empty, but no {NODE}"))
+        self.incomplete(&format!("it has a non-empty {part} but no {NODE} file"))
     }
 
-    /// An older copy is no way out: it has forgotten votes and entries that were acknowledged since.
+    /// The advice does not suggest a backup: an older copy lacks votes and entries that the node
+    /// has acknowledged since.
     fn incomplete(&self, cause: &str) -> StorageError {
-        let way_out = "put back what was taken away, or begin an empty directory under a new node id";
-        corrupt(&self.path.display().to_string(), format_args!("{cause}: {way_out}"))
+        let advice = "restore the files that were removed, or start from an empty directory with a new node id";
+        corrupt(&self.path.display().to_string(), format_args!("{cause}: {advice}"))
     }
 
     #[must_use]
@@ -137,10 +142,10 @@ impl DataDir {
         &self.path
     }
 
-    /// Asks the file system. Blocks while the disk does not answer.
+    /// Returns the size and free space of the file system. Blocks if the disk stalls.
     ///
     /// # Errors
-    /// The file system's own.
+    /// The file system returned an error.
     pub fn disk_figures(&self) -> Result<DiskFigures, StorageError> {
         DiskFigures::of(self.path())
     }
@@ -160,16 +165,16 @@ impl DataDir {
         self.path.join("snapshots")
     }
 
-    /// `cluster_id` is empty until [`Self::set_cluster`].
+    /// `cluster_id` is empty until [`Self::set_cluster`] is called.
     #[must_use]
     pub fn identity(&self) -> NodeIdentity {
         self.identity_lock().clone()
     }
 
-    /// Binds the directory to a cluster, durably. The same cluster again is no change.
+    /// Durably binds the directory to a cluster. Idempotent for the same cluster.
     ///
     /// # Errors
-    /// [`StorageError::Unusable`]: it belongs to another cluster.
+    /// [`StorageError::Unusable`] if the directory belongs to another cluster.
     pub fn set_cluster(&self, cluster_id: &str, cluster_name: &str) -> Result<(), StorageError> {
         let mut identity = self.identity_lock();
         if !identity.cluster_id.is_empty() && identity.cluster_id != cluster_id {
@@ -184,8 +189,8 @@ impl DataDir {
         self.forget_joiner()
     }
 
-    /// With an id and a cluster it has no more use, and must not outlive the rest: a directory that is empty but for it would be
-    /// taken for one that was never used.
+    /// Removes `JOINER` once the node has an id and a cluster. The file must not outlive the other
+    /// data: a directory that contains only `JOINER` would look as if it had never been used.
     fn forget_joiner(&self) -> Result<(), StorageError> {
         if self.identity_lock().cluster_id.is_empty() {
             return Ok(());
@@ -197,16 +202,17 @@ impl DataDir {
         }
     }
 
-    /// Whether a node that asked for an id has not got it yet.
+    /// Returns whether the node has requested an id and has not finished joining.
     #[must_use]
     pub fn is_joining(path: &Path) -> bool {
         path.join(JOINER).exists()
     }
 
-    /// Opens log and ledger, and checks that they fit together. Blocks: meant for start-up.
+    /// Opens the log and the ledger, and checks that they are consistent. Blocks, so call it at
+    /// start-up.
     ///
     /// # Errors
-    /// A store is damaged or missing, or the ledger lacks entries that the log no longer has.
+    /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
     pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
         self.demand_parts()?;
         let log = RocksLog::open(&self.log_path())?;
@@ -215,15 +221,15 @@ impl DataDir {
         Ok((log, ledger))
     }
 
-    /// What RocksDB and the ledger would make anew, empty, if it were not there.
+    /// Checks for the files that RocksDB and the ledger would otherwise silently recreate as empty.
     fn demand_parts(&self) -> Result<(), StorageError> {
-        let missing = |part: &str| Err(self.incomplete(&format!("{NODE} is there, but no {part}")));
+        let missing = |part: &str| Err(self.incomplete(&format!("{NODE} exists, but there is no {part}")));
         for part in ["log/CURRENT", "ledger/CURRENT"] {
             if !self.path.join(part).is_file() {
                 return missing(part);
             }
         }
-        // RocksDB has one from its first opening on, and takes it for empty when it is gone.
+        // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
         if !names_in(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
             return missing("write-ahead log in log/");
         }
@@ -244,20 +250,21 @@ impl DataDir {
     }
 
     fn identity_lock(&self) -> MutexGuard<'_, NodeIdentity> {
-        // The value is replaced whole, after the write: a panic elsewhere leaves it right.
+        // The value is replaced whole, after the write, so a panic elsewhere leaves it valid.
         self.identity.lock()
     }
 }
 
-/// A ledger that is ahead of its log is no hole: RocksDB syncs what it recovers when it opens.
+/// Checks that no entries are missing between the ledger and the start of the log.
 ///
-/// Consensus does not look: with a ledger behind the purged part of the log it would skip the entries between in silence.
+/// Consensus does not check this, and would silently skip the missing entries. A ledger that is
+/// ahead of its log is not a gap, because RocksDB syncs what it recovers when it opens.
 ///
 /// # Errors
 /// [`StorageError::Unusable`] names both indexes.
 pub fn check_fit(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageError> {
     let Some(purged) = log.purged else { return Ok(()) };
-    // At the purged position itself nothing is missing.
+    // A ledger exactly at the purged position lacks nothing.
     if ledger.applied.is_some_and(|applied| applied.index >= purged.index) {
         return Ok(());
     }

@@ -1,5 +1,5 @@
-//! What RocksDB tells people who look for what is wrong: its own log, and its statistics in words. Neither has a record of the
-//! ledger in it. Names of things here are RocksDB's and change with its version.
+//! RocksDB diagnostics: its info log and its statistics as text. Neither contains ledger records.
+//! The names in them are RocksDB's, and change with its version.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -10,12 +10,13 @@ use rocksdb::properties;
 
 use crate::limits::DEBUG_FILE_BYTES_MAX;
 
-/// Of one store, log or ledger. A part that could not be had says why in its place.
+/// Diagnostics of the log store or the ledger store. A part that could not be read contains the
+/// error message instead.
 #[derive(Debug, Clone)]
 pub struct StoreReport {
-    /// The end of the file `LOG`.
+    /// The tail of RocksDB's `LOG` file.
     pub own_log: Vec<u8>,
-    /// `rocksdb.stats`: levels, compactions, stalls, since the store was opened.
+    /// `rocksdb.stats`: levels, compactions and stalls since the store was opened.
     pub statistics: String,
 }
 
@@ -30,18 +31,18 @@ impl StoreReport {
     }
 }
 
-/// The last `bytes_max` bytes of a file, or all.
+/// Reads the last `bytes_max` bytes of a file, or all of a shorter file.
 ///
 /// # Errors
-/// It cannot be read.
+/// The file cannot be read.
 pub fn end_of_file(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let bytes_max = u64::try_from(bytes_max).unwrap_or(u64::MAX);
-    // A file of the kernel has no length.
+    // Files under `/proc` report a length of 0.
     let length = file.metadata()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(bytes_max)))?;
     let mut end = Vec::new();
-    // It may grow meanwhile.
+    // The file may grow during the read.
     file.take(bytes_max).read_to_end(&mut end)?;
     Ok(end)
 }
@@ -51,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_file_that_is_too_long_the_end_is_read() {
+    fn reads_tail_of_long_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("LOG");
         std::fs::write(&path, "0123456789").unwrap();

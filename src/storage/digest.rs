@@ -1,22 +1,29 @@
-//! The state digest: one value for the contents of a ledger, kept as the ledger changes.
+//! State digest: an incrementally maintained hash of the ledger's contents.
 //!
-//! It is the sum (four wrapping 64-bit lanes) of BLAKE3 over each record of the tables totals, series, orders, payments,
-//! refunds, stampings and policies: key, which begins with the table, and value as they are stored. The audit records count as
-//! one: the name of the newest, which stands for all of them. A sum can take a record out as well as put one in, so an entry
-//! costs two hashes for each record that it changes, whatever the size of the ledger, and the order of writes leaves no
-//! trace. It is counted per log entry, over the entry's net effect: two nodes that group entries differently agree.
+//! The digest is the sum, in four wrapping 64-bit lanes, of the BLAKE3 hash of every record in the
+//! totals, series, orders, payments, refunds, stampings and policies tables. Each hash covers the
+//! stored key, which starts with the table's tag, and the stored value. The audit trail counts as
+//! one record: its head, which commits to all the others.
 //!
-//! What it detects: replicas that hold different records at the same log index, for whatever reason: a lost write, a bit flip
-//! in a value that passed RocksDB's checksums, a rule that is not deterministic, an install that left something behind.
-//! What it does not: indexes (they are derived from records); damage to a record that is never read again until something
-//! scans (`LedgerScan`); and a forger. Anyone who may choose records can choose some whose hashes sum up to
-//! what he likes; authenticity is the business of the disk's and the peers' guards.
+//! A sum supports removal as well as insertion. An entry therefore costs two hashes per changed
+//! record, whatever the size of the ledger, and the order of writes does not matter. The digest is
+//! updated per log entry from the entry's net effect, so nodes that batch entries differently
+//! agree.
+//!
+//! It detects replicas that hold different records at the same log index, whatever the cause: a
+//! lost write, a bit flip that passed RocksDB's checksums, a non-deterministic rule, or a snapshot
+//! install that left data behind. It does not detect:
+//!
+//! - errors in indexes, which are derived from the records;
+//! - corruption of a record that is never read again, until a scan (`LedgerScan`) reads it;
+//! - forgery. An attacker who can choose records can make their hashes sum to any value, so
+//!   authenticity depends on protecting the disk and the peer connections.
 
 use super::codec::{encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping, encode_totals};
 use super::{AuditName, StateDigest, keys};
 use crate::domain::Change;
 
-/// A record as it is stored.
+/// A record in its stored form.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EncodedRecord {
     pub key: Vec<u8>,
@@ -42,7 +49,7 @@ impl EncodedRecord {
 
 fn record_hash(key: &[u8], value: &[u8]) -> [u64; 4] {
     let mut hasher = blake3::Hasher::new();
-    // The length first: no key and value can be moved against each other.
+    // The length prefix makes the boundary between key and value unambiguous.
     hasher.update(&(key.len() as u64).to_le_bytes());
     hasher.update(key);
     hasher.update(value);
@@ -62,7 +69,7 @@ impl StateDigest {
         }
     }
 
-    /// The record at `key` was `old` (nothing, if it is new) and is `new` from now on.
+    /// Replaces the value at `key`. `old` is `None` for a new record.
     pub fn replace(&mut self, key: &[u8], old: Option<&[u8]>, new: &[u8]) {
         if let Some(old) = old {
             self.remove(key, old);
@@ -70,7 +77,7 @@ impl StateDigest {
         self.add(key, new);
     }
 
-    /// The newest audit record was `old` and is `new` from now on. Without records there is nothing to count.
+    /// Replaces the audit head. The genesis hash means no records, and adds nothing to the digest.
     pub fn replace_audit_head(&mut self, old: AuditName, new: AuditName) {
         let key = keys::Table::Audit.start();
         if old != AuditName::GENESIS {

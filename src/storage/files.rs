@@ -1,4 +1,5 @@
-//! Files and directories that must survive a power cut: what is renamed into place was synced before, and the directory after.
+//! File operations that survive a power cut. A file is synced before it is renamed into place, and
+//! its directory is synced afterwards.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -9,12 +10,13 @@ use rocksdb::ErrorKind;
 
 use super::StorageError;
 
-/// For `map_err`: names what was being done.
+/// Returns a `map_err` adapter that names the failed operation.
 pub(super) fn io<E: Display>(operation: &'static str) -> impl FnOnce(E) -> StorageError {
     move |cause| StorageError::Io { operation, cause: cause.to_string() }
 }
 
-/// For `map_err` of RocksDB. What its checksums refuse is damage: another start finds it again, however well the disk is.
+/// Like [`io`], for RocksDB errors. A checksum failure is reported as corruption, because a restart
+/// would find it again even on a healthy disk.
 pub(super) fn rocks(operation: &'static str) -> impl FnOnce(rocksdb::Error) -> StorageError {
     move |error| match error.kind() {
         ErrorKind::Corruption => {
@@ -33,18 +35,19 @@ pub(super) fn create_dir(dir: &Path) -> Result<(), StorageError> {
     fs::create_dir_all(dir).map_err(io("create a directory"))
 }
 
-/// A directory that is new is durable in its parent, and so is each parent that had to be made for it.
+/// Creates `dir` and any missing ancestors, and syncs the parent of each new directory.
 pub(super) fn create_dir_durably(dir: &Path) -> Result<(), StorageError> {
     let missing: Vec<&Path> = dir.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists()).collect();
     create_dir(dir)?;
     missing.iter().filter_map(|path| path.parent()).try_for_each(|parent| {
-        // The parent of a relative path's first part is the working directory.
+        // The parent of a relative path's first component is the working directory.
         sync_dir(if parent.as_os_str().is_empty() { Path::new(".") } else { parent })
     })
 }
 
-/// What ends in a removal may end on an async worker, which must not wait for a disk. Work that a closing runtime no longer
-/// starts is left for the next start.
+/// Runs `work` on the blocking pool, or inline if there is no runtime. A drop that deletes files
+/// may happen on an async worker, which must not wait for the disk. If the runtime is shutting down
+/// and skips the work, the next start cleans up.
 pub(super) fn off_the_workers(work: impl FnOnce() + Send + 'static) {
     match tokio::runtime::Handle::try_current() {
         Ok(runtime) => drop(runtime.spawn_blocking(work)),
@@ -52,7 +55,7 @@ pub(super) fn off_the_workers(work: impl FnOnce() + Send + 'static) {
     }
 }
 
-/// With all that it holds; one that has gone already is removed.
+/// Removes `dir` and its contents. Succeeds if it does not exist.
 pub(super) fn remove_dir(dir: &Path) -> Result<(), StorageError> {
     match fs::remove_dir_all(dir) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(io("remove a directory")(error)),
@@ -60,8 +63,8 @@ pub(super) fn remove_dir(dir: &Path) -> Result<(), StorageError> {
     }
 }
 
-/// Makes `dir/name` hold `bytes`: after a crash it holds them whole, or what it held before. `before_rename` runs when the
-/// new bytes are durable under a name that nobody reads.
+/// Atomically replaces `dir/name`: after a crash the file has either all of `bytes` or its old
+/// contents. `before_rename` runs once the new bytes are durable under a temporary name.
 pub(super) fn replace_file(dir: &Path, name: &str, bytes: &[u8], before_rename: impl FnOnce()) -> Result<(), StorageError> {
     let written = dir.join(format!("{name}.tmp"));
     let mut file = File::create(&written).map_err(io("create a file"))?;
@@ -71,7 +74,7 @@ pub(super) fn replace_file(dir: &Path, name: &str, bytes: &[u8], before_rename: 
     sync_dir(dir)
 }
 
-/// Nothing if there is no such file; any other failure is one.
+/// Returns `None` if the file does not exist. Any other failure is an error.
 pub(super) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
@@ -80,15 +83,15 @@ pub(super) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
     }
 }
 
-/// Names of the entries of `dir`, sorted.
+/// Returns the sorted names of the entries in `dir`.
 pub(super) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).map_err(io("list a directory"))? {
         let entry = entry.map_err(io("list a directory"))?;
         let name = entry.file_name().into_string();
-        names.push(
-            name.map_err(|name| StorageError::Unusable(format!("{} has a file that is not ours: {name:?}", dir.display())))?,
-        );
+        names.push(name.map_err(|name| {
+            StorageError::Unusable(format!("{} contains a file whose name is not UTF-8: {name:?}", dir.display()))
+        })?);
     }
     names.sort_unstable();
     Ok(names)

@@ -2,22 +2,24 @@
 
 use super::StorageError;
 
-/// Of everything under the data directory, and of a snapshot. Raised when an older program could misread what a newer one writes.
+/// The format version of the data directory and of snapshots. Raise it when an older program could
+/// misread what a newer one writes.
 ///
-/// Version 1 had no voids, refunds and stampings, version 2 no audit records. Neither was released, so they are refused, not
-/// migrated. Version 3 had no cluster record in the ledger's meta: it is read, and a directory of it becomes one of this version
-/// when it is opened, because the older program would forget the record, and with it which node ids are spent.
+/// Version 1 had no voids, refunds or stampings, and version 2 had no audit records. Neither was
+/// released, so they are rejected rather than migrated. Version 3 had no cluster record in the
+/// ledger's metadata. It is still read, and opening such a directory upgrades it, because an older
+/// program would drop the record and forget which node ids are used.
 pub const FORMAT_VERSION: u32 = 4;
 
-/// The oldest that is read.
+/// The oldest version that this program reads.
 pub const FORMAT_VERSION_READ_MIN: u32 = 3;
 
 /// # Errors
-/// [`StorageError::Unusable`]: `what` is of another format than this program's.
+/// [`StorageError::Unusable`] if this program does not support the format of `what`.
 pub(super) fn check_format(what: &str, format_version: u32) -> Result<(), StorageError> {
     if (FORMAT_VERSION_READ_MIN..=FORMAT_VERSION).contains(&format_version) {
         return Ok(());
     }
     let known = format!("{FORMAT_VERSION_READ_MIN} to {FORMAT_VERSION}");
-    Err(StorageError::Unusable(format!("{what} has format {format_version}, this program knows formats {known}")))
+    Err(StorageError::Unusable(format!("{what} has format {format_version}, but this program supports only formats {known}")))
 }

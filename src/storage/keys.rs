@@ -1,30 +1,30 @@
-//! The keys of both stores.
+//! Key layout of the log and ledger stores.
 //!
-//! Each store is one key space, not a set of RocksDB column families: a key begins with one byte that names its table. A
-//! column family has write buffers of its own and is flushed on its own, so that after a power cut families can be at different
-//! points of an unsynced write-ahead log; one key space can only lose its newest writes, all tables alike. It also bounds
-//! the write buffers once, for all.
+//! Each store is a single key space in which the first byte of a key names its table. Column
+//! families are not used: each has its own write buffers and is flushed separately, so after a
+//! power cut they can be at different points of an unsynced write-ahead log. A single key space can
+//! lose only its newest writes, in all tables alike. It also has a single bound on write buffers.
 //!
-//! Numbers are big-endian, so that the order of keys is the order of numbers. Texts are ASCII and come last, or are followed
-//! by a byte that no name contains.
+//! Numbers are big-endian, so keys sort in numeric order. Strings are ASCII, and either come last
+//! or are followed by a byte that no name contains. `tests/storage/golden.rs` freezes the layout.
 //!
 //! ```text
-//! log      00 name                                  vote, committed, purged
-//!          01 index                                 LogEntry
-//! ledger   00                                       LedgerMeta
-//!          01                                       TotalsRecord
-//!          02 code(3)                               SeriesRecord
-//!          03 order id(16)                          OrderRecord
-//!          04 gateway 2f payment id                 PaymentRecord
-//!          05 gateway 2f payment id                 RefundRecord
-//!          06 order id(16) document(32)             StampingRecord
-//!          07 version(4)                            PolicyRecord
-//!          08 expires at(8) order id(16)            nothing: orders that wait for their payment, oldest expiry first
-//!          09 code(3) first number(8)               order id(16) quantity(4): whose stamps begin there
-//!          0a log index(8) offset(4)                key of the RefundRecord: refunds that are due, oldest first
-//!          0b code(3) number(8)                     document(32): what a stamp is on
-//!          0c log index(8)                          AuditRecord: what the entry came to
-//! `tests/storage/golden.rs` freezes them.
+//! log     00 name                       vote, committed, purged
+//!         01 index                      LogEntry
+//! ledger  00                            LedgerMeta
+//!         01                            TotalsRecord
+//!         02 code(3)                    SeriesRecord
+//!         03 order id(16)               OrderRecord
+//!         04 gateway 2f payment id      PaymentRecord
+//!         05 gateway 2f payment id      RefundRecord
+//!         06 order id(16) document(32)  StampingRecord
+//!         07 version(4)                 PolicyRecord
+//!         08 expiry(8) order id(16)     empty: index of unpaid orders, by expiry
+//!         09 code(3) first number(8)    order id(16) quantity(4): index of stamp holders
+//!         0a log index(8) offset(4)     RefundRecord key: index of refunds due, by age
+//!         0b code(3) number(8)          document(32): index of stamped documents
+//!         0c log index(8)               AuditRecord
+//! ```
 
 use super::StorageError;
 use super::codec::corrupt;
@@ -34,8 +34,8 @@ pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
 
-/// First byte of a key of the ledger. The records that the state digest covers are `Totals` to `Policies`, and those of
-/// `Audit` by the name of the newest; the rest are indexes derived from them.
+/// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, and `Audit`
+/// through its head. The other tables, except `Meta`, are indexes derived from those.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -55,13 +55,13 @@ pub enum Table {
 }
 
 impl Table {
-    /// The first key of the table, and a lower bound of all of them.
+    /// The inclusive lower bound of the table's keys.
     #[must_use]
     pub const fn start(self) -> [u8; 1] {
         [self as u8]
     }
 
-    /// Above every key of the table.
+    /// The exclusive upper bound of the table's keys.
     #[must_use]
     pub const fn end(self) -> [u8; 1] {
         [self as u8 + 1]
@@ -77,7 +77,7 @@ pub fn log_entry(index: u64) -> [u8; 9] {
     key
 }
 
-/// Above every log entry.
+/// The exclusive upper bound of the log entries' keys.
 pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
@@ -101,7 +101,7 @@ pub fn order(id: OrderId) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no key of an order.
+/// [`StorageError::Corrupt`] if `key` is not an order key.
 pub fn decode_order(key: &[u8]) -> Result<OrderId, StorageError> {
     match key.get(1..).map(<[u8; 16]>::try_from) {
         Some(Ok(id)) => Ok(OrderId::from_bytes(id)),
@@ -114,7 +114,7 @@ pub fn payment(name: &PaymentName) -> Vec<u8> {
     named(Table::Payments, name)
 }
 
-/// The keys of one gateway's payments: from the first, and up to but without the second.
+/// Returns the half-open key range of one gateway's payments.
 #[must_use]
 pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
     let bounded = |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
@@ -122,10 +122,11 @@ pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no key of a payment.
+/// [`StorageError::Corrupt`] if `key` is not a payment key.
 pub fn decode_payment_id(key: &[u8]) -> Result<PaymentId, StorageError> {
     let id = key.splitn(2, |byte| *byte == b'/').nth(1).unwrap_or_default();
-    PaymentId::new(&String::from_utf8_lossy(id)).map_err(|error| corrupt("payments", format_args!("a key's id {error}")))
+    PaymentId::new(&String::from_utf8_lossy(id))
+        .map_err(|error| corrupt("payments", format_args!("the payment id in a key {error}")))
 }
 
 #[must_use]
@@ -134,7 +135,7 @@ pub fn refund(payment: &PaymentName) -> Vec<u8> {
 }
 
 fn named(table: Table, name: &PaymentName) -> Vec<u8> {
-    // No gateway's name contains a slash, so no two names have one key.
+    // A gateway's name contains no slash, so distinct names have distinct keys.
     tagged(table, &[name.gateway.as_str().as_bytes(), b"/", name.payment_id.as_str().as_bytes()])
 }
 
@@ -154,7 +155,7 @@ pub fn expiry(at: LedgerTime, id: OrderId) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no key of the expiry index.
+/// [`StorageError::Corrupt`] if `key` is not a key of the expiry index.
 pub fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> {
     let parts = key.strip_prefix(&Table::Expiry.start()).and_then(|rest| rest.split_first_chunk::<8>());
     let Some((at, Ok(id))) = parts.map(|(at, id)| (at, <[u8; 16]>::try_from(id))) else {
@@ -184,15 +185,16 @@ pub fn audit(log_index: u64) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no value of the index of documents.
+/// [`StorageError::Corrupt`] if `value` is not a value of the document index.
 pub fn decode_document_value(value: &[u8]) -> Result<DocumentDigest, StorageError> {
     DocumentDigest::new(value).map_err(|error| corrupt("documents index", error))
 }
 
-/// The series and first number of a key of the holder index; the number as it is, for its place in the run.
+/// Returns the first stamp number in a key of the holder index. The number is not validated,
+/// because the caller only computes an offset from it.
 ///
 /// # Errors
-/// [`StorageError::Corrupt`]: no key of the holder index.
+/// [`StorageError::Corrupt`] if `key` is not a key of the holder index.
 pub fn decode_holder_first(key: &[u8]) -> Result<u64, StorageError> {
     match key.get(4..).map(<[u8; 8]>::try_from) {
         Some(Ok(first)) => Ok(u64::from_be_bytes(first)),
@@ -209,7 +211,7 @@ pub fn holder_value(id: OrderId, quantity: u32) -> [u8; 20] {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no value of the holder index.
+/// [`StorageError::Corrupt`] if `value` is not a value of the holder index.
 pub fn decode_holder_value(value: &[u8]) -> Result<(OrderId, u32), StorageError> {
     let parts = value.split_first_chunk::<16>().map(|(id, quantity)| (id, <[u8; 4]>::try_from(quantity)));
     let Some((id, Ok(quantity))) = parts else {

@@ -1,11 +1,13 @@
-//! The Raft log and the ledger on disk: RocksDB and nothing else.
+//! Persistent storage of the Raft log and the ledger, on RocksDB.
 //!
-//! Two stores, each a RocksDB of its own under the data directory: the *log* (`log/`), every write synced before it is
-//! reported; and the *ledger* (`ledger/`), written in one batch per apply and not synced: what a crash loses is replayed from
-//! the log, which is never purged past what a durable snapshot holds.
+//! The data directory has two stores, each a separate RocksDB. The *log* (`log/`) syncs every write
+//! before acknowledging it. The *ledger* (`ledger/`) writes one batch per apply and does not sync.
+//! Applies lost in a crash are replayed from the log, which is never purged beyond a durable
+//! snapshot.
 //!
-//! Consensus drives both through [`LogStore`] and [`LedgerStore`]; the simulation brings twins of its own that lose what was
-//! not synced. Every [`StorageError`] means *stop*: the node cannot go on, and says why.
+//! Consensus uses the stores through [`LogStore`] and [`LedgerStore`]. The simulation has its own
+//! implementations, which lose unsynced writes. Every [`StorageError`] is fatal: the node reports
+//! it and stops.
 
 pub mod apply;
 pub mod audit;
@@ -44,16 +46,17 @@ pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote
 #[doc(hidden)]
 pub use crate::aliases::storage::*;
 
-/// The node cannot go on. Never retried, never read as "nothing there".
+/// A fatal storage failure. It is never retried, and never treated as missing data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StorageError {
     /// A read, write or sync failed.
-    #[error("{operation}: {cause}")]
+    #[error("failed to {operation}: {cause}")]
     Io { operation: &'static str, cause: String },
-    /// Something is there and cannot be what was written.
-    #[error("{what} is damaged: {cause}")]
+    /// The stored data cannot be what was written.
+    #[error("{what} is corrupt: {cause}")]
     Corrupt { what: String, cause: String },
-    /// Log and ledger do not fit together, or belong to another format.
+    /// The data is intact but cannot be used: the log and the ledger are inconsistent, or the
+    /// directory is locked, another node's or in an unsupported format.
     #[error("{0}")]
     Unusable(String),
 }
@@ -65,16 +68,16 @@ pub struct LogRecord {
     pub bytes: Bytes,
 }
 
-/// A write to the log. Writes are durable in the order in which they were given.
+/// A write to the log. Writes become durable in the order in which they were submitted.
 #[derive(Debug)]
 pub enum LogWrite {
-    /// Consecutive, following the last record.
+    /// Appends consecutive records after the last one.
     Append(Vec<LogRecord>),
-    /// Forget `from_index` and everything after it.
+    /// Deletes `from_index` and everything after it.
     Truncate {
         from_index: u64,
     },
-    /// Forget everything up to and with `through`.
+    /// Deletes everything up to and including `through`.
     Purge {
         through: LogPosition,
     },
@@ -82,29 +85,31 @@ pub enum LogWrite {
     SaveCommitted(Option<LogPosition>),
 }
 
-/// Called once, after the write is synced or has failed. A failed write is for ever: every later one fails too.
+/// Called once, after the write is synced or has failed. After one failure every later write fails
+/// too.
 pub type WriteDone = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 
-/// What a log holds when it is opened.
+/// The state of a log when it is opened.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LogState {
     pub vote: Option<Vote>,
     pub committed: Option<LogPosition>,
     pub purged: Option<LogPosition>,
-    /// Of the last record; `purged` if there is none.
+    /// The position of the last record, or `purged` if the log is empty.
     pub last: Option<LogPosition>,
 }
 
-/// The Raft log on disk: one FIFO of writes, each reported after its sync.
+/// The durable Raft log: a FIFO queue of writes, each acknowledged after its sync.
 pub trait LogStore: Clone + Send + Sync + 'static {
     /// Queues `write` and returns at once.
     fn write(&self, write: LogWrite, done: WriteDone);
 
-    /// The durable state; meant for start-up, before the first write.
+    /// Returns the durable state. Call it at start-up, before the first write.
     fn state(&self) -> impl Future<Output = Result<LogState, StorageError>> + Send;
 
-    /// Records of `range` that are on disk, in order and without a hole; the first may be missing only if it was purged.
-    /// Records whose write is still queued may be missing at the end: the caller keeps those in memory.
+    /// Returns the records of `range` that are on disk, in order and without gaps. Records are
+    /// missing at the start only if they were purged. Records that are still queued may be missing
+    /// at the end, so the caller keeps those in memory.
     fn read(&self, range: Range<u64>) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
 }
 
@@ -122,14 +127,16 @@ pub enum EntryBody {
     Membership(Membership),
 }
 
-/// The commands of one entry and the time the leader stamped on them. `apply` clamps it: ledger time never goes back.
+/// The commands of one entry and the leader's timestamp. `apply` clamps the timestamp, so ledger
+/// time never goes back.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommandBatch {
     pub proposed_at: LedgerTime,
     pub commands: Vec<Command>,
-    /// Of the cluster itself; `commands` are then empty.
+    /// A cluster command. If it is set, `commands` is empty.
     pub cluster: Option<ClusterCommand>,
-    /// The same as bytes: made once, by the leader, and kept in the log, by the peers and in the audit record as they are.
+    /// The encoded batch. The leader encodes it once, and the log, the peers and the audit record
+    /// keep these bytes unchanged.
     encoded: Bytes,
 }
 
@@ -147,7 +154,8 @@ impl CommandBatch {
     }
 
     /// # Errors
-    /// [`StorageError::Corrupt`]: no batch, a command that breaks a limit, or more commands than an entry may hold.
+    /// [`StorageError::Corrupt`] if the bytes are not a batch, a command violates a limit, or the
+    /// batch has too many commands.
     pub fn decode(encoded: Bytes) -> Result<Self, StorageError> {
         let (proposed_at, commands, cluster) = codec::decode_commands(&encoded)?;
         Ok(Self { proposed_at, commands, cluster, encoded })
@@ -159,55 +167,60 @@ impl CommandBatch {
     }
 }
 
-/// What a ledger knows of itself, changed in the same write as its records.
+/// The ledger's metadata, updated in the same write as its records.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LedgerMeta {
     pub applied: Option<LogPosition>,
     pub membership: Option<AppliedMembership>,
     pub digest: StateDigest,
-    /// Name of the newest audit record.
+    /// The hash of the newest audit record.
     pub audit_head: AuditName,
-    /// Who may become a member, and which ids are spent.
+    /// Join tokens and allocated node ids.
     pub cluster: ClusterState,
 }
 
-/// Sum of the keyed hashes of every record: equal contents, equal digest, whatever the order they came in.
+/// The sum of the hashes of every key and record. Equal contents give equal digests, whatever the
+/// order of the writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct StateDigest(pub [u64; 4]);
 
 /// One state of the ledger.
 pub trait LedgerState: LedgerView<Error = StorageError> {
-    /// Written together with the state's records.
+    /// The metadata that was written with this state's records.
     fn meta(&self) -> &LedgerMeta;
 }
 
-/// The ledger's durable half. Generic so that simulation can bring a twin.
+/// The durable state machine. It is a trait so that the simulation can substitute its own.
 pub trait LedgerStore: Clone + Send + Sync + 'static {
-    /// The state after one log index; later applies do not show in it.
+    /// The state as of one log index. Later applies are not visible in it.
     type View: LedgerState + Send + Sync + 'static;
-    /// A whole ledger as of one log index, ready to be streamed or installed. Cheap to clone: a handle, no bytes.
+    /// A handle to the whole ledger as of one log index, ready to stream or install. Cheap to
+    /// clone.
     type Snapshot: Clone + Send + Sync + 'static;
 
-    /// As of the last apply or install.
+    /// The metadata as of the last apply or install.
     fn meta(&self) -> LedgerMeta;
 
-    /// Applies consecutive entries in one atomic write; one vector of replies for each entry.
+    /// Applies consecutive entries in one atomic write. Returns one vector of replies per entry.
     fn apply(&self, entries: Vec<CommittedEntry>) -> impl Future<Output = Result<Vec<Vec<Reply>>, StorageError>> + Send;
 
     fn view(&self) -> Self::View;
 
-    /// Whether an order waits for its payment that may expire at `now`. An error as of `apply`: the ledger applies no more.
+    /// Returns whether any unpaid order can expire at `now`. After an error the ledger applies
+    /// nothing more, as after a failed `apply`.
     fn has_expired(&self, now: LedgerTime) -> impl Future<Output = Result<bool, StorageError>> + Send;
 
     /// The digest after each of the most recently applied entries, oldest first.
     fn recent_digests(&self) -> Vec<(u64, StateDigest)>;
 
-    /// A snapshot as of the moment of the call (not of the moment it is ready), durable when it returns.
+    /// Builds a snapshot of the state at the time of the call. It is durable when the future
+    /// resolves.
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, Self::Snapshot), StorageError>> + Send;
 
-    /// The newest durable snapshot: a handle, no work.
+    /// Returns a handle to the newest durable snapshot, without any I/O.
     fn current_snapshot(&self) -> Option<(LedgerMeta, Self::Snapshot)>;
 
-    /// Verifies a received snapshot by its digest, then makes it the ledger. On an error the old ledger stands.
+    /// Verifies a received snapshot against its digest, then replaces the ledger with it. On an
+    /// error the old ledger remains.
     fn install_snapshot(&self, snapshot: Self::Snapshot) -> impl Future<Output = Result<LedgerMeta, StorageError>> + Send;
 }

@@ -1,5 +1,5 @@
-//! What RocksDB and the disk say of themselves, for those who watch the node. Asking takes RocksDB's locks: it is done at
-//! intervals, on a thread that may wait, and never by a call.
+//! RocksDB and disk statistics, for monitoring. Reading them takes RocksDB's locks, so they are
+//! polled at intervals on a blocking thread and never during a request.
 
 use std::path::Path;
 
@@ -9,39 +9,41 @@ use rocksdb::properties::{self, PropName};
 use super::StorageError;
 use super::files::{io, rocks};
 
-/// Of one store, log or ledger, as of one moment.
+/// Point-in-time statistics of the log store or the ledger store.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct StoreFigures {
-    /// Bytes of all table files, those among them that only old readers hold.
+    /// Bytes of all table files, including those that only old readers still pin.
     pub tables_bytes: u64,
-    /// Bytes in memory that are not in table files yet.
+    /// Bytes in memtables that are not yet flushed.
     pub memtables_bytes: u64,
-    /// Full tables in memory that wait for their flush.
+    /// Immutable memtables that are waiting to be flushed.
     pub memtables_waiting: u64,
-    /// Bytes that compactions have to rewrite before the tables have their shape. RocksDB slows writes down when it is much.
+    /// Bytes that compaction must rewrite to bring the levels to their target sizes. RocksDB
+    /// throttles writes when this is high.
     pub pending_compaction_bytes: u64,
     pub flushes_running: u64,
     pub compactions_running: u64,
-    /// Tables of level 0. RocksDB slows writes down when they are many.
+    /// Table files in level 0. RocksDB throttles writes when there are many.
     pub level0_files: u64,
-    /// RocksDB lets no write in.
+    /// RocksDB has stopped all writes.
     pub is_write_stopped: bool,
-    /// Bytes a second to which RocksDB slows writes down; 0 if it does not.
+    /// The throttled write rate in bytes per second, or 0 if writes are not throttled.
     pub delayed_write_rate_bytes: u64,
     /// Failed flushes and compactions since the store was opened.
     pub background_errors: u64,
     pub block_cache_bytes: u64,
-    /// An estimate.
+    /// The estimated number of keys.
     pub keys: u64,
-    /// States that readers hold.
+    /// RocksDB snapshots that readers hold.
     pub open_snapshots: u64,
 }
 
 impl StoreFigures {
     pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
         let get = |name: &PropName| {
-            let value = db.property_int_value(name).map_err(rocks("ask for figures"))?;
-            // RocksDB leaves out what it cannot tell, such as a rate while it slows nothing down.
+            let value = db.property_int_value(name).map_err(rocks("read storage statistics"))?;
+            // RocksDB omits a property that has no value, such as the rate while it is not
+            // throttling.
             Ok::<_, StorageError>(value.unwrap_or_default())
         };
         Ok(Self {
@@ -62,17 +64,17 @@ impl StoreFigures {
     }
 }
 
-/// Of the file system that a directory is on.
+/// The size and free space of the file system that contains a directory.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DiskFigures {
     pub size_bytes: u64,
-    /// What this process may still write: without what is kept for root.
+    /// The space available to this process, which excludes the blocks reserved for root.
     pub free_bytes: u64,
 }
 
 impl DiskFigures {
     pub(super) fn of(dir: &Path) -> Result<Self, StorageError> {
-        let stat = rustix::fs::statvfs(dir).map_err(io("ask for the room on the disk"))?;
+        let stat = rustix::fs::statvfs(dir).map_err(io("read the free disk space"))?;
         Ok(Self { size_bytes: stat.f_blocks * stat.f_frsize, free_bytes: stat.f_bavail * stat.f_frsize })
     }
 }

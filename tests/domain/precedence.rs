@@ -1,5 +1,5 @@
-//! The proto files tell callers in which order refusals and reasons for a refund apply. They are read here as text, and must tell
-//! the order of the enums.
+//! Precedence of refusals and refund reasons. The proto files document it for callers, and these
+//! tests parse them to check that it matches the order of the enums.
 
 use stampede::domain::series::SerialRange;
 use stampede::domain::{PaymentOutcome, Refusal};
@@ -71,7 +71,7 @@ fn methods(proto: &str) -> Vec<(&str, Vec<&str>)> {
     methods
 }
 
-/// The refusals that are told out of their order, or are none.
+/// Returns the documented refusals that are out of order or unknown.
 fn misplaced<'a>(methods: &[(&str, Vec<&'a str>)]) -> Vec<&'a str> {
     let all = refusals();
     let mut found = Vec::new();
@@ -88,7 +88,7 @@ fn misplaced<'a>(methods: &[(&str, Vec<&'a str>)]) -> Vec<&'a str> {
 }
 
 #[test]
-fn the_proto_files_tell_the_refusals_in_their_order() {
+fn protos_list_refusals_in_precedence_order() {
     // The other methods of the operators are no commands: the ledger refuses none of them.
     let commands = ["OpenSeries", "SetPolicy", "SettleRefund"];
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
@@ -96,7 +96,7 @@ fn the_proto_files_tell_the_refusals_in_their_order() {
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
     for refusal in refusals() {
         let told = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
-        assert!(told, "no method tells {}", refusal.reason());
+        assert!(told, "no method documents {}", refusal.reason());
     }
     // The comments were found at all.
     let of = |name| methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice());
@@ -106,7 +106,7 @@ fn the_proto_files_tell_the_refusals_in_their_order() {
 }
 
 #[test]
-fn every_refusal_is_found_by_its_reason() {
+fn refusals_round_trip_through_reason() {
     for refusal in refusals() {
         assert_eq!(Refusal::of_reason(refusal.reason(), ""), Some(refusal));
     }
@@ -114,7 +114,7 @@ fn every_refusal_is_found_by_its_reason() {
 }
 
 #[test]
-fn refusals_told_in_another_order_are_found() {
+fn misordered_refusals_are_detected() {
     let swapped = "// NOT_FOUND SERIES_UNKNOWN no series\n// ALREADY_EXISTS ORDER_ID_REUSED another order\nrpc PlaceOrder(";
     assert_eq!(misplaced(&methods(swapped)), ["ORDER_ID_REUSED"]);
     assert_eq!(misplaced(&methods("// ABORTED NO_SUCH_REASON words\nrpc PlaceOrder(")), ["NO_SUCH_REASON"]);
@@ -156,7 +156,7 @@ fn screaming(outcome: &PaymentOutcome) -> String {
 }
 
 #[test]
-fn the_proto_files_tell_the_outcomes_of_payments_in_their_order() {
+fn protos_list_payment_outcomes_in_precedence_order() {
     for (proto, refund) in [(PUBLIC, "REFUND_DUE_"), (STORED, "")] {
         let of_enum = proto.split("enum PaymentOutcome {").nth(1).and_then(|rest| rest.split('}').next());
         let told: Vec<&str> =

@@ -1,4 +1,5 @@
-//! Random commands: the invariants hold after each, a retry gets its answer, batches are no different from single commands.
+//! Property tests over random commands: the invariants hold after each, a retry gets its original
+//! reply, and batches behave like single commands.
 
 use crate::support::*;
 use proptest::prelude::*;
@@ -102,7 +103,7 @@ fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<Reply>) {
 }
 
 #[test]
-fn histories_reach_each_end_of_the_races_often() {
+fn histories_cover_every_race_outcome() {
     const HISTORIES_MIN: usize = 15;
     let mut runner = TestRunner::deterministic();
     let runs: Vec<Vec<Reply>> =
@@ -167,7 +168,7 @@ proptest! {
 
     /// G4, from the outside: every accepted payment is received money, and either its stamps or it itself is accounted for.
     #[test]
-    fn money_adds_up_from_the_answers_alone(entries in history()) {
+    fn money_adds_up_from_replies_alone(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
         let (mut received, mut issued, mut held, mut due, mut refunded) = (0, 0, 0, 0, 0);
         for ((_, command), reply) in entries.iter().zip(&replies).filter(|(_, reply)| !reply.replayed) {
@@ -201,21 +202,21 @@ proptest! {
 
     /// V5 from the answers alone: whatever raced, no order has serials that were issued and money that goes back for them.
     #[test]
-    fn an_order_is_issued_or_refunded_never_both(entries in history()) {
+    fn order_is_issued_or_refunded_never_both(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
         for (entry, reply) in entries.iter().zip(&replies) {
             let (Command::RecordPayment { payment, order, .. }, Outcome::PaymentRecorded(outcome)) = (&entry.1, &reply.outcome)
                 else { continue };
             let is_applied = matches!(outcome, PaymentOutcome::Applied(_));
             let is_issued = ledger.peek_order(*order).is_some_and(|order| order.is_issued());
-            let is_owed_back = ledger.peek_refund(payment).is_some();
-            prop_assert_eq!(is_owed_back, !(is_applied && is_issued), "payment {} of order {}", payment, order);
+            let has_refund = ledger.peek_refund(payment).is_some();
+            prop_assert_eq!(has_refund, !(is_applied && is_issued), "payment {} of order {}", payment, order);
         }
     }
 
     /// G5: at any later time, whatever happened since.
     #[test]
-    fn a_retry_of_any_effective_command_gets_the_original_answer(entries in history()) {
+    fn retry_gets_original_reply(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
         for ((at, command), original) in entries.iter().zip(&replies) {
             let effective = !matches!(original.outcome, Outcome::Refused(_) | Outcome::OrdersExpired { .. });
@@ -236,7 +237,7 @@ proptest! {
 
     /// Every look-up, over every split of the history between the base and the overlay.
     #[test]
-    fn an_overlay_answers_as_the_whole_ledger(entries in history(), split in 0..COMMANDS_MAX, limit in 0..6_usize) {
+    fn overlay_matches_whole_ledger(entries in history(), split in 0..COMMANDS_MAX, limit in 0..6_usize) {
         let (base, later) = entries.split_at(split.min(entries.len()));
         let (base, _) = play_one_by_one(base);
         let mut overlay = Overlay::new(&base);

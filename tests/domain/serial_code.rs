@@ -1,4 +1,4 @@
-//! Serial codes: frozen vectors, and what a slip of the hand or a forger meets.
+//! Serial codes: frozen vectors, typing errors and forgeries.
 
 use stampede::domain::serial_code::{Forged, SerialKey, encode, verify};
 use stampede::domain::{SeriesCode, StampNumber};
@@ -20,7 +20,7 @@ fn stamp(series: &str, number: u64) -> (SeriesCode, StampNumber) {
 /// Computed by another implementation (Python, from the layout in `serial_code.rs` alone). Never change these: such codes
 /// are printed on documents.
 #[test]
-fn the_vectors_are_frozen() {
+fn vectors_are_frozen() {
     let vectors = [
         (zero_key(), "AAA", 0, "AAA0000000001EXMG97PWS"),
         (zero_key(), "A24", 1, "A24000000001ZGCK93E2M2"),
@@ -43,7 +43,7 @@ fn the_vectors_are_frozen() {
 }
 
 #[test]
-fn every_single_substitution_is_caught_without_the_key() {
+fn substitutions_are_caught_without_key() {
     let code = encode(&counting_key(), stamp("A24", 77).0, stamp("A24", 77).1);
     for at in 0..22 {
         for other in (b'0'..=b'9').chain(b'A'..=b'Z') {
@@ -59,7 +59,7 @@ fn every_single_substitution_is_caught_without_the_key() {
 }
 
 #[test]
-fn every_adjacent_transposition_is_caught_by_the_check_character_or_the_tag() {
+fn transpositions_are_caught_by_check_character_or_tag() {
     for number in 0..2_000 {
         let (series, number) = stamp("K7Q", number * 17_592_186_044 % STAMP_NUMBER_MAX);
         let code = encode(&counting_key(), series, number);
@@ -76,14 +76,14 @@ fn every_adjacent_transposition_is_caught_by_the_check_character_or_the_tag() {
 }
 
 #[test]
-fn a_code_of_another_key_is_not_ours() {
+fn code_from_another_key_is_rejected() {
     let (series, number) = stamp("A24", 5);
     let theirs = encode(&zero_key(), series, number);
     assert_eq!(verify(&counting_key(), theirs.as_str()), Err(Forged::NotOurs));
 }
 
 #[test]
-fn a_code_has_one_spelling() {
+fn code_has_one_spelling() {
     let code = encode(&counting_key(), stamp("A24", 5).0, stamp("A24", 5).1);
     let code = code.as_str();
     let spellings = [
@@ -104,7 +104,7 @@ fn a_code_has_one_spelling() {
 
 /// A forger, or a clerk who reads 1 as I: the check character alone would let them through.
 #[test]
-fn letters_outside_of_the_alphabet_are_malformed_under_a_right_check_character() {
+fn letters_outside_alphabet_are_malformed_despite_valid_check() {
     let code = encode(&counting_key(), stamp("A24", 5).0, stamp("A24", 5).1);
     // A place in the series, in the number and in the tag.
     for at in [0, 2, 3, 11, 12, 20] {
@@ -133,6 +133,6 @@ fn check_character(body: &str) -> char {
 }
 
 #[test]
-fn the_key_is_not_printed() {
+fn debug_output_redacts_key() {
     assert_eq!(format!("{:?}", counting_key()), "SerialKey(redacted)");
 }

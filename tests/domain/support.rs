@@ -1,4 +1,4 @@
-//! Shared by the domain's tests: short ways to write names and commands, and a ledger that executes them.
+//! Test support: shorthand for ids and commands, and a ledger that executes them.
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{

@@ -1,5 +1,6 @@
-//! The rules as tables: one row for each command and its answer, in the order in which they happen. Row n is executed at log
-//! index n. Every refusal and every reason for a refund has a row, and so has each precedence between neighbours.
+//! Table tests of the rules. Each row is a command and its expected reply, and row n executes at
+//! log index n. Every refusal, every refund reason and every precedence between adjacent ones has a
+//! row.
 
 use crate::support::*;
 use stampede::domain::invariants::violations;
@@ -94,7 +95,7 @@ fn cancelled() -> Expect {
 }
 
 #[test]
-fn open_series_names_the_first_term_that_differs_and_takes_one_key_for_all() {
+fn open_series_reports_first_differing_term_and_requires_one_key() {
     let of = |code, first_number, capacity, face_value_idr: u64, window_ms: u64, key_check| {
         let (code, first_number) = (series_code(code), stamp(first_number));
         let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
@@ -119,7 +120,7 @@ fn open_series_names_the_first_term_that_differs_and_takes_one_key_for_all() {
 }
 
 #[test]
-fn terms_of_a_series_keep_their_limits() {
+fn series_terms_are_validated() {
     let terms = |first_number, capacity, face_value_idr: i64, window_ms: i64| {
         SeriesTerms::new(series_code("A24"), stamp(first_number), capacity, face_value_idr, window_ms, [7; 8])
             .map(drop)
@@ -154,7 +155,7 @@ fn terms_of_a_series_keep_their_limits() {
 }
 
 #[test]
-fn the_very_last_number_is_issued() {
+fn highest_number_can_be_issued() {
     let ledger = play(vec![
         (0, open("A24", STAMP_NUMBER_MAX - 2, 3), opened()),
         (0, place(1, "ani", "A24", 2), placed(20_000, 1_000)),
@@ -167,7 +168,7 @@ fn the_very_last_number_is_issued() {
 }
 
 #[test]
-fn place_order_reserves_until_the_stock_is_gone() {
+fn place_order_reserves_until_stock_is_exhausted() {
     let reused = |field| refused(Refusal::OrderIdReused { field });
     let ledger = play(vec![
         (10, open("A24", 100, 10), opened()),
@@ -190,7 +191,7 @@ fn place_order_reserves_until_the_stock_is_gone() {
 }
 
 #[test]
-fn record_payment_issues_consecutive_stamps_or_says_why_the_money_goes_back() {
+fn record_payment_issues_consecutive_stamps_or_refunds() {
     let reused = |field| refused(Refusal::PaymentIdReused { field });
     let ledger = play(vec![
         (10, open("A24", 100, 10), opened()),
@@ -224,7 +225,7 @@ fn record_payment_issues_consecutive_stamps_or_says_why_the_money_goes_back() {
         // An order that comes after its payment does not turn the refund around.
         (60, place(9, "eka", "A24", 1), placed(10_000, 1_060)),
         (60, pay("p3", 9, 10_000), AnswerOf(10)),
-        // Each of the two payments is one thing for ever: the first goes back, the second stands for stamps.
+        // Both outcomes are permanent: the first payment is refunded, and the second issued stamps.
         (60, pay("p11", 9, 10_000), applied(106, 1)),
         (60, settle("p3", 10_000, "t1"), settled()),
         (60, settle("p11", 10_000, "t2"), refused(Refusal::RefundUnknown)),
@@ -246,13 +247,13 @@ fn record_payment_issues_consecutive_stamps_or_says_why_the_money_goes_back() {
 }
 
 #[test]
-fn a_late_payment_issues_while_stock_is_left() {
+fn late_payment_issues_while_stock_remains() {
     play(vec![
         (0, open("A24", 100, 5), opened()),
         (0, place(1, "ani", "A24", 2), placed(20_000, 1_000)),
         (0, place(2, "budi", "A24", 2), placed(20_000, 1_000)),
         (0, place(3, "citra", "A24", 1), placed(10_000, 1_000)),
-        // Time is up, but nobody has taken the reservation away: it stands.
+        // The order is past its expiry, but its reservation has not been released.
         (5_000, pay("p1", 1, 20_000), applied(100, 2)),
         (5_000, expire(100), expired(2)),
         // Expired: three stamps are free, and one order takes two of them.
@@ -261,7 +262,7 @@ fn a_late_payment_issues_while_stock_is_left() {
         (5_000, pay("p3", 2, 20_000), refund(PaymentOutcome::NoStock)),
         (5_000, pay("p4", 3, 10_000), applied(102, 1)),
         (5_000, pay("p5", 3, 10_000), refund(PaymentOutcome::AlreadyPaid)),
-        // The stamps are free again: the payment that was owed back stays so, a new one issues.
+        // The stamps are free again. The earlier payment stays a refund due, and a new one issues.
         (5_000, cancel(4), cancelled()),
         (5_000, pay("p3", 2, 20_000), AnswerOf(9)),
         (5_000, pay("p6", 2, 20_000), applied(103, 2)),
@@ -269,7 +270,7 @@ fn a_late_payment_issues_while_stock_is_left() {
 }
 
 #[test]
-fn cancel_order_gives_up_only_what_waits() {
+fn cancel_order_cancels_only_unpaid_orders() {
     let ledger = play(vec![
         (0, open("A24", 100, 10), opened()),
         (0, place(1, "ani", "A24", 1), placed(10_000, 1_000)),
@@ -289,7 +290,7 @@ fn cancel_order_gives_up_only_what_waits() {
 }
 
 #[test]
-fn expire_orders_takes_the_oldest_first_and_none_before_its_time() {
+fn expire_orders_expires_oldest_first_and_never_early() {
     play(vec![
         (0, open("A24", 100, 10), opened()),
         (0, open("B24", 100, 10), opened()),
@@ -307,7 +308,7 @@ fn expire_orders_takes_the_oldest_first_and_none_before_its_time() {
 }
 
 #[test]
-fn one_command_expires_no_more_than_the_limit() {
+fn expire_orders_respects_limit() {
     let mut ledger = MemoryLedger::default();
     execute(&mut ledger, 1, 0, &open("A24", 0, 10_000));
     let orders = EXPIRE_ORDERS_MAX + 1;
@@ -322,7 +323,7 @@ fn one_command_expires_no_more_than_the_limit() {
 }
 
 #[test]
-fn the_ledgers_clock_never_goes_back() {
+fn ledger_time_never_goes_back() {
     let ledger = play(vec![
         (5_000, open("A24", 100, 10), opened()),
         // A new leader whose clock is behind.
@@ -334,7 +335,7 @@ fn the_ledgers_clock_never_goes_back() {
 }
 
 #[test]
-fn more_money_than_there_is_does_not_stop_the_ledger() {
+fn money_totals_saturate() {
     let mut ledger = MemoryLedger::default();
     execute(&mut ledger, 1, 0, &pay("p1", 1, u64::MAX));
     let reply = execute(&mut ledger, 2, 0, &pay("p2", 1, u64::MAX));
@@ -345,7 +346,7 @@ fn more_money_than_there_is_does_not_stop_the_ledger() {
 }
 
 #[test]
-fn void_order_gives_back_what_the_policy_says_and_no_serial_again() {
+fn void_order_refunds_by_policy_and_retires_serials() {
     let last_moment = 20 + VOID_WINDOW_MS_DEFAULT;
     let ledger = play(vec![
         (10, open("A24", 100, 6), opened()),
@@ -366,7 +367,7 @@ fn void_order_gives_back_what_the_policy_says_and_no_serial_again() {
         (last_moment, void(1), voided(15_000)),
         (last_moment + 1, void(1), AnswerOf(14)),
         (last_moment + 1, void(2), refused(Refusal::VoidWindowClosed)),
-        // The retry of its payment has its answer; another payment of it is owed back.
+        // A retry of its payment is replayed. Another payment for it becomes a refund due.
         (last_moment + 1, pay("p1", 1, 20_000), AnswerOf(9)),
         (last_moment + 1, pay("p3", 1, 20_000), refund(PaymentOutcome::OrderVoided)),
         (last_moment + 1, cancel(1), refused(Refusal::OrderVoided)),
@@ -385,7 +386,7 @@ fn void_order_gives_back_what_the_policy_says_and_no_serial_again() {
 }
 
 #[test]
-fn a_stamp_that_is_used_keeps_its_order_from_being_voided_and_is_never_used_twice() {
+fn used_stamp_blocks_void_and_is_never_reused() {
     let ledger = play(vec![
         (0, open("A24", 100, 5), opened()),
         (0, place(1, "ani", "A24", 2), placed(20_000, 1_000)),
@@ -414,7 +415,7 @@ fn a_stamp_that_is_used_keeps_its_order_from_being_voided_and_is_never_used_twic
 }
 
 #[test]
-fn a_voided_order_stamps_no_document() {
+fn voided_order_cannot_stamp() {
     play(vec![
         (0, open("A24", 100, 5), opened()),
         (0, place(1, "ani", "A24", 1), placed(10_000, 1_000)),
@@ -425,7 +426,7 @@ fn a_voided_order_stamps_no_document() {
 }
 
 #[test]
-fn a_refund_is_settled_once_for_what_is_owed() {
+fn refund_is_settled_once_for_exact_amount() {
     let reused = |field| refused(Refusal::RefundReused { field });
     let ledger = play(vec![
         (0, open("A24", 100, 5), opened()),
@@ -433,7 +434,7 @@ fn a_refund_is_settled_once_for_what_is_owed() {
         (0, pay("p1", 1, 10_000), applied(100, 1)),
         (0, pay("p2", 1, 12_345), refund(PaymentOutcome::AlreadyPaid)),
         (0, settle("p9", 1, "t1"), refused(Refusal::RefundUnknown)),
-        // It stands for issued stamps: nothing is owed back.
+        // The payment issued stamps, so no refund is due.
         (0, settle("p1", 10_000, "t1"), refused(Refusal::RefundUnknown)),
         (0, settle("p2", 10_000, "t1"), refused(Refusal::RefundAmountWrong)),
         (0, settle("p2", 12_345, "t1"), settled()),
@@ -451,7 +452,7 @@ fn a_refund_is_settled_once_for_what_is_owed() {
 }
 
 #[test]
-fn refunds_due_are_listed_from_the_oldest_on() {
+fn refunds_due_are_listed_oldest_first() {
     let ledger = play(vec![
         (0, pay("p3", 1, 30_000), refund(PaymentOutcome::OrderUnknown)),
         (0, pay("p1", 1, 10_000), refund(PaymentOutcome::OrderUnknown)),
@@ -471,7 +472,7 @@ fn refunds_due_are_listed_from_the_oldest_on() {
 }
 
 #[test]
-fn a_policy_follows_the_one_before_and_holds_from_then_on() {
+fn policy_versions_are_consecutive_and_not_retroactive() {
     let reused = |field| refused(Refusal::PolicyVersionReused { field });
     play(vec![
         (0, open("A24", 100, 5), opened()),
@@ -500,7 +501,7 @@ fn a_policy_follows_the_one_before_and_holds_from_then_on() {
 }
 
 #[test]
-fn terms_of_a_policy_keep_their_limits() {
+fn policy_terms_are_validated() {
     let terms = |version, percent, window_ms: i64| {
         stampede::domain::PolicyTerms::new(version, percent, window_ms).map(drop).map_err(|term| term.to_string())
     };
@@ -522,7 +523,7 @@ fn terms_of_a_policy_keep_their_limits() {
 }
 
 #[test]
-fn a_share_of_a_rupiah_goes_to_the_buyer() {
+fn refund_rounds_up_for_buyer() {
     let policy = stampede::domain::PolicyTerms::new(1, 75, 1_000).expect("valid");
     for (paid, refund) in
         [(1, 1), (2, 2), (3, 3), (4, 3), (10_000, 7_500), (10_001, 7_501), (u64::MAX, 13_835_058_055_282_163_712)]
@@ -532,7 +533,7 @@ fn a_share_of_a_rupiah_goes_to_the_buyer() {
 }
 
 #[test]
-fn the_highest_clock_and_the_highest_sums_stop_no_void_and_no_settlement() {
+fn void_and_settlement_work_at_maximum_time_and_sums() {
     let late = u64::MAX;
     let ledger = play(vec![
         (0, pay("p8", 8, u64::MAX), refund(PaymentOutcome::OrderUnknown)),

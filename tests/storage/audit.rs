@@ -1,4 +1,4 @@
-//! The audit record on disk: one record an entry, as long as the ledger lives.
+//! The audit trail on disk: one record per entry, for the life of the ledger.
 
 use std::path::Path;
 
@@ -29,14 +29,14 @@ async fn ledger_in(dir: &Path, seed: u64, count: u64) -> RocksLedger {
     ledger
 }
 
-/// With the database of the only generation open to the test.
+/// Runs `change` on the RocksDB of the only generation.
 fn in_the_database(dir: &Path, change: impl FnOnce(&DB)) {
     let database = DB::open(&Options::default(), dir.join("ledger/1")).unwrap();
     change(&database);
 }
 
 #[tokio::test]
-async fn every_entry_leaves_one_record_and_the_rules_make_the_ledger_of_them_again() {
+async fn every_entry_has_one_record_and_replay_rebuilds_ledger() {
     for seed in 20..24 {
         let dir = tempfile::tempdir().unwrap();
         let ledger = ledger_in(dir.path(), seed, 150).await;
@@ -60,7 +60,7 @@ async fn every_entry_leaves_one_record_and_the_rules_make_the_ledger_of_them_aga
 }
 
 #[tokio::test]
-async fn the_record_outlives_restarts_and_travels_with_a_snapshot() {
+async fn audit_trail_survives_restart_and_snapshot_install() {
     let (dir, other_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let ledger = ledger_in(dir.path(), 3, 120).await;
     let records = history(&ledger).unwrap();
@@ -86,10 +86,13 @@ async fn the_record_outlives_restarts_and_travels_with_a_snapshot() {
 }
 
 #[tokio::test]
-async fn a_record_that_is_missing_or_was_changed_is_found_by_the_scan_that_a_snapshot_is_checked_with() {
+async fn scan_detects_missing_or_changed_record() {
     type Change = fn(&DB);
     let changes: [(Change, &str); 3] = [
-        (|database| database.delete(keys::audit(40)).unwrap(), "audit record 41 is damaged: stands where 40 is due"),
+        (
+            |database| database.delete(keys::audit(40)).unwrap(),
+            "audit record 41 is corrupt: expected record 40 at this position",
+        ),
         (
             |database| {
                 let bytes = database.get(keys::audit(40)).unwrap().unwrap();
@@ -97,14 +100,14 @@ async fn a_record_that_is_missing_or_was_changed_is_found_by_the_scan_that_a_sna
                 record.ledger_time.0 += 1;
                 database.put(keys::audit(40), encode_audit_record(&record)).unwrap();
             },
-            "audit record 41 is damaged: follows a record named",
+            "audit record 41 is corrupt: links to hash",
         ),
         (
             |database| {
                 let bytes = database.get(keys::audit(40)).unwrap().unwrap();
                 database.put(keys::audit(41), bytes).unwrap();
             },
-            "audit record 40 is damaged: stands where 41 is due",
+            "audit record 40 is corrupt: expected record 41 at this position",
         ),
     ];
     for (change, told) in changes {
@@ -117,7 +120,7 @@ async fn a_record_that_is_missing_or_was_changed_is_found_by_the_scan_that_a_sna
 }
 
 #[tokio::test]
-async fn a_page_with_a_hole_is_damage_and_not_a_shorter_history() {
+async fn gap_in_page_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     drop(ledger_in(dir.path(), 3, 60).await);
     in_the_database(dir.path(), |database| {
@@ -125,13 +128,13 @@ async fn a_page_with_a_hole_is_damage_and_not_a_shorter_history() {
     });
     let view = open_ledger(dir.path()).unwrap().view();
     let told = |result: Result<Vec<Vec<u8>>, StorageError>| result.unwrap_err().to_string();
-    assert_eq!(told(view.audit_page(0)), "audit record is damaged: that of log index 40 is missing");
-    assert_eq!(told(view.audit_page(59)), "audit record is damaged: that of log index 59 is missing");
+    assert_eq!(told(view.audit_page(0)), "audit trail is corrupt: the record of log index 40 is missing");
+    assert_eq!(told(view.audit_page(59)), "audit trail is corrupt: the record of log index 59 is missing");
     assert!(view.audit_page(60).unwrap().is_empty());
 }
 
 #[tokio::test]
-async fn an_outcome_that_the_rules_do_not_give_is_told_with_its_place() {
+async fn replay_reports_forged_outcome_with_position() {
     let dir = tempfile::tempdir().unwrap();
     let records = history(&ledger_in(dir.path(), 3, 60).await).unwrap();
     let mut replay = Replay::default();

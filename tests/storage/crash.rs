@@ -1,5 +1,5 @@
-//! The process dies at each named point; what does the next start find? This binary starts itself again: the child does the
-//! work and aborts at the point, the parent opens what is left.
+//! Recovery from a crash at each crash point. The test binary runs itself as a child, which does
+//! the work and aborts at the point. The parent then opens what is left.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -19,19 +19,20 @@ const DIR_VARIABLE: &str = "STAMPEDE_CRASH_TEST_DIR";
 /// Entries that the ledgers hold: before the crash, and when the work is done.
 const BEFORE: usize = 20;
 const AFTER: usize = 40;
-/// Longer than the work of a child takes.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Longer than any child's work takes.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn source_dir(dir: &Path) -> PathBuf {
     dir.join("source")
 }
 
-/// As the next start of the node does.
+/// Opens the stores as a restarting node does.
 fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
     DataDir::open(dir, 1).unwrap().open_stores().unwrap()
 }
 
-/// The work of the child; it never ends, because the crash point is on its way. Without the variables it is nobody's child.
+/// The child process, which aborts at its crash point. Without the environment variables it does
+/// nothing.
 #[tokio::test]
 async fn child() {
     let (Ok(point), Ok(dir)) = (std::env::var(VARIABLE), std::env::var(DIR_VARIABLE)) else { return };
@@ -51,7 +52,7 @@ async fn child() {
     }
 }
 
-/// What a leader leaves that dies half-way through a change of the voters.
+/// The joint configuration that a leader leaves if it dies during a membership change.
 fn joint() -> CommittedEntry {
     let voter_sets = [vec![1, 2, 3], vec![1, 2, 4]].map(|node_ids| VoterSet { node_ids }).to_vec();
     let nodes = (1..=4).map(|node_id| MemberNode { node_id, ..MemberNode::default() }).collect();
@@ -67,14 +68,14 @@ async fn is_joint_still(dir: &Path) {
     assert_eq!(meta.cluster.next_node_id, 5, "its members' ids are spent, however it ends");
 }
 
-/// Two newer snapshots are kept; the removal of the first is another thread's.
+/// Builds enough snapshots to retire the first, which another thread removes.
 async fn outdate_a_snapshot(ledger: &RocksLedger) {
     ledger.build_snapshot().await.unwrap();
     for entry in entries(1, AFTER as u64)[BEFORE..BEFORE + 2].iter().cloned() {
         ledger.apply(vec![entry]).await.unwrap();
         ledger.build_snapshot().await.unwrap();
     }
-    let _ended_in_vain = tokio::time::timeout(PATIENCE, std::future::pending::<()>()).await;
+    let _timed_out = tokio::time::timeout(TIMEOUT, std::future::pending::<()>()).await;
 }
 
 async fn install(dir: &Path, target: &RocksLedger) {
@@ -111,7 +112,7 @@ fn crash_at(point: &str, dir: &Path) -> Output {
 }
 
 #[tokio::test]
-async fn crash_points_leave_what_they_promise() {
+async fn every_crash_point_recovers() {
     for point in POINTS {
         let temporary = tempfile::tempdir().unwrap();
         let dir = temporary.path();
@@ -167,7 +168,7 @@ fn names(dir: &Path, of: &str) -> Vec<String> {
     names
 }
 
-/// Nothing was acknowledged: the next start makes the rest, and has an empty node.
+/// Nothing was acknowledged, so the next start finishes creating an empty node.
 async fn first_start_goes_on(dir: &Path, left: &[&str]) {
     assert_eq!(names(dir, ""), left);
     let (log, ledger) = open_stores(dir);
@@ -180,7 +181,7 @@ async fn first_start_goes_on(dir: &Path, left: &[&str]) {
     assert_eq!((log.state().await.unwrap().last, ledger.meta().applied), (Some(position(4)), Some(position(4))));
 }
 
-/// Bound or not, it opens whole, and is bound for good by the same call.
+/// The directory opens whether or not it was bound, and a retry binds it permanently.
 fn cluster_is(dir: &Path, cluster_id: &str) {
     assert_eq!(DataDir::open(dir, 1).unwrap().identity().cluster_id, cluster_id);
     drop(open_stores(dir));
@@ -199,12 +200,12 @@ async fn log_holds(dir: &Path, records: std::ops::Range<u64>) {
         (state.purged.map_or(0, |purged| purged.index + 1), state.last),
         (records.start, Some(position(records.end - 1)))
     );
-    // And it goes on.
+    // The log still accepts appends.
     write(&log, append(records.end..records.end + 2)).unwrap();
 }
 
-/// `count` entries are applied, whole, and these snapshots of so many entries are there; nothing else is left; every kind of
-/// work can be done again.
+/// Checks that exactly `count` entries are applied, that exactly the snapshots with these entry
+/// counts exist, and that the ledger can still snapshot, apply and install.
 async fn ledger_holds(dir: &Path, count: usize, snapshots: &[usize]) {
     let all = entries(1, AFTER as u64);
     let (log, ledger) = open_stores(dir);

@@ -1,4 +1,4 @@
-//! Whose a data directory is, and that its parts fit together.
+//! Ownership of a data directory, and consistency between its parts.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ fn refusal(result: Result<impl Sized, StorageError>) -> String {
 }
 
 #[test]
-fn one_process_at_a_time() {
+fn second_open_is_locked_out() {
     let dir = tempfile::tempdir().unwrap();
     let first = DataDir::open(dir.path(), 1).unwrap();
     assert!(refusal(DataDir::open(dir.path(), 1)).ends_with("is in use by another process"));
@@ -23,7 +23,7 @@ fn one_process_at_a_time() {
 }
 
 #[test]
-fn a_directory_keeps_its_node_and_its_cluster() {
+fn directory_is_bound_to_node_and_cluster() {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 1).unwrap();
     assert_eq!(data.identity().cluster_id, "");
@@ -37,22 +37,22 @@ fn a_directory_keeps_its_node_and_its_cluster() {
 }
 
 #[test]
-fn another_format_is_refused_and_damage_is_not_a_new_node() {
+fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (format_version, told) in [
-        (FORMAT_VERSION + 1, "has format 5, this program knows formats 3 to 4"),
-        (2, "has format 2, this program knows formats 3 to 4"),
+        (FORMAT_VERSION + 1, "has format 5, but this program supports only formats 3 to 4"),
+        (2, "has format 2, but this program supports only formats 3 to 4"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();
         assert!(refusal(DataDir::open(dir.path(), 1)).ends_with(told));
     }
     fs::write(dir.path().join("NODE"), [0xff; 7]).unwrap();
-    assert!(refusal(DataDir::open(dir.path(), 1)).contains("is damaged"));
+    assert!(refusal(DataDir::open(dir.path(), 1)).contains("is corrupt"));
 }
 
 #[test]
-fn a_directory_of_the_format_before_is_one_of_this_from_its_first_opening_on() {
+fn previous_format_is_upgraded_on_open() {
     let dir = tempfile::tempdir().unwrap();
     drop(DataDir::open(dir.path(), 1).unwrap());
     let (cluster_id, cluster_name) = ("c-1".to_owned(), "rush".to_owned());
@@ -67,18 +67,18 @@ fn a_directory_of_the_format_before_is_one_of_this_from_its_first_opening_on() {
 }
 
 #[test]
-fn a_node_without_an_id_asks_for_one_under_the_same_name_again() {
+fn joiner_id_is_stable_across_retries() {
     let dir = tempfile::tempdir().unwrap();
     assert_eq!(DataDir::identity_at(dir.path()).unwrap(), None);
     let first = DataDir::joiner(dir.path(), || [1; 16]).unwrap();
     assert_eq!((first, DataDir::joiner(dir.path(), || [2; 16]).unwrap()), ([1; 16], [1; 16]));
     DataDir::open(dir.path(), 4).unwrap();
     fs::write(dir.path().join("JOINER"), [1; 7]).unwrap();
-    assert!(refusal(DataDir::joiner(dir.path(), || [3; 16])).contains("is damaged"));
+    assert!(refusal(DataDir::joiner(dir.path(), || [3; 16])).contains("is corrupt"));
 }
 
 #[tokio::test]
-async fn a_ledger_behind_the_purged_log_is_refused() {
+async fn ledger_behind_purged_log_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 1).unwrap();
     let (log, ledger) = data.open_stores().unwrap();
@@ -107,7 +107,7 @@ fn clear(dir: &Path) {
     fs::create_dir(dir).unwrap();
 }
 
-/// Every path under `dir` but what each opening makes anew.
+/// Every path under `dir`, sorted.
 fn tree(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).unwrap() {
@@ -123,7 +123,7 @@ fn tree(dir: &Path) -> Vec<String> {
 
 type Loss = (&'static str, fn(&Path), &'static str);
 
-/// What an operator, a backup or a file system may lose; and what the refusal names.
+/// Files that an operator, a backup or a file system may lose, and the expected error.
 const LOSSES: [Loss; 9] = [
     ("the log is emptied", |dir| clear(&dir.join("log")), "no log/CURRENT"),
     ("the log is gone", |dir| fs::remove_dir_all(dir.join("log")).unwrap(), "no log/CURRENT"),
@@ -136,26 +136,26 @@ const LOSSES: [Loss; 9] = [
     ("the ledger is emptied", |dir| clear(&dir.join("ledger")), "no ledger/CURRENT"),
     ("the ledger's CURRENT is gone", |dir| fs::remove_file(dir.join("ledger/CURRENT")).unwrap(), "no ledger/CURRENT"),
     ("the generation in use is emptied", |dir| clear(&dir.join("ledger/1")), "1/CURRENT is missing"),
-    ("NODE is gone", |dir| fs::remove_file(dir.join("NODE")).unwrap(), "it has a log that is not empty, but no NODE"),
+    ("NODE is gone", |dir| fs::remove_file(dir.join("NODE")).unwrap(), "it has a non-empty log but no NODE file"),
     (
         "NODE and the log are gone",
         |dir| {
             fs::remove_file(dir.join("NODE")).unwrap();
             clear(&dir.join("log"));
         },
-        "it has a ledger that is not empty, but no NODE",
+        "it has a non-empty ledger but no NODE file",
     ),
 ];
 
 #[tokio::test]
-async fn a_part_that_is_missing_is_damage_and_nothing_more_is_removed() {
+async fn missing_part_is_corruption_and_nothing_is_removed() {
     for (loss, lose, named) in LOSSES {
         let dir = tempfile::tempdir().unwrap();
         stopped_node(dir.path()).await;
         lose(dir.path());
         let (ledger, snapshots) = (dir.path().join("ledger"), dir.path().join("snapshots"));
         let left = (tree(&ledger), tree(&snapshots));
-        // The second start must not be more content than the first.
+        // The second start must fail like the first.
         for _ in 0..2 {
             let error = DataDir::open(dir.path(), 1).and_then(|data| data.open_stores()).err().expect(loss);
             assert!(matches!(error, StorageError::Corrupt { .. }) && error.to_string().contains(named), "{loss}: {error}");
@@ -167,7 +167,7 @@ async fn a_part_that_is_missing_is_damage_and_nothing_more_is_removed() {
 }
 
 #[tokio::test]
-async fn without_current_no_generation_is_removed() {
+async fn no_generation_is_removed_without_current() {
     for generation in ["1", "2"] {
         let dir = tempfile::tempdir().unwrap();
         stopped_node(dir.path()).await;
@@ -178,7 +178,7 @@ async fn without_current_no_generation_is_removed() {
         fs::rename(ledger.join("1"), ledger.join(generation)).unwrap_or_default();
         assert!(refusal(DataDir::open(dir.path(), 1)).contains("CURRENT is missing, but"));
         assert!(!files_with(&ledger.join(generation), "sst").is_empty());
-        // With its databases' own name files gone too.
+        // The same with RocksDB's own `CURRENT` missing too.
         fs::remove_file(ledger.join(generation).join("CURRENT")).unwrap();
         assert!(refusal(DataDir::open(dir.path(), 1)).contains("CURRENT"));
         assert!(!files_with(&ledger.join(generation), "sst").is_empty());
@@ -186,7 +186,7 @@ async fn without_current_no_generation_is_removed() {
 }
 
 #[tokio::test]
-async fn snapshots_that_are_missing_are_made_anew() {
+async fn missing_snapshots_are_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     stopped_node(dir.path()).await;
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();

@@ -1,5 +1,5 @@
-//! The bytes on disk, frozen. A change here is a change of the format: old directories must still be read, and
-//! `FORMAT_VERSION` must rise if an older program could misread the new bytes.
+//! Golden tests of the bytes on disk. Any change here is a format change: old directories must
+//! remain readable, and `FORMAT_VERSION` must rise if an older program could misread the new bytes.
 
 use std::fmt::Write;
 
@@ -185,7 +185,7 @@ fn meta() -> LedgerMeta {
     }
 }
 
-/// Of a cluster that changed: one token open, one used, one whose node is a member.
+/// The state of a changed cluster: one unused token, one used, and one whose node is a member.
 fn changed_meta() -> LedgerMeta {
     let token = |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
     let admitted = |node_id, was_member| Some(Admitted { joiner: [4; 16], node_id, was_member });
@@ -322,7 +322,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all
 }
 
-/// What is on disk beside the records.
+/// The stored data other than records.
 fn files() -> Vec<(&'static str, Vec<u8>)> {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 7).unwrap();
@@ -352,7 +352,7 @@ fn every_encoding_is_frozen() {
 }
 
 #[test]
-fn what_was_encoded_is_decoded() {
+fn encodings_round_trip() {
     assert_eq!(codec::decode_series(&codec::encode_series(&series())).unwrap(), series());
     assert_eq!(codec::decode_totals(&codec::encode_totals(&totals())).unwrap(), totals());
     for meta in [meta(), changed_meta()] {
@@ -381,7 +381,7 @@ fn what_was_encoded_is_decoded() {
 }
 
 #[test]
-fn what_was_never_written_is_damage() {
+fn invalid_bytes_are_corruption() {
     let damaged = |result: Result<String, StorageError>| match result {
         Err(StorageError::Corrupt { what, cause }) => format!("{what}: {cause}"),
         other => panic!("must be damage: {other:?}"),

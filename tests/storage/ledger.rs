@@ -1,4 +1,4 @@
-//! The ledger on disk does what the ledger in memory does.
+//! Parity of the RocksDB ledger with the in-memory ledger, and its recovery from faults.
 
 use std::ops::ControlFlow;
 
@@ -74,7 +74,7 @@ fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, twin: &Twin
 }
 
 #[tokio::test]
-async fn disk_and_memory_agree_on_every_reply_digest_and_record() {
+async fn disk_and_memory_ledgers_agree() {
     for seed in 0..4 {
         let dir = tempfile::tempdir().unwrap();
         let ledger = open_ledger(dir.path()).unwrap();
@@ -99,16 +99,20 @@ async fn disk_and_memory_agree_on_every_reply_digest_and_record() {
             "after a restart"
         );
         assert_refunds_due_counted(&ledger);
-        assert_eq!(ledger.recent_digests(), twin.digests.split_off(twin.digests.len() - 1), "of before nothing is known");
+        assert_eq!(
+            ledger.recent_digests(),
+            twin.digests.split_off(twin.digests.len() - 1),
+            "earlier digests are lost on restart"
+        );
     }
 }
 
 #[tokio::test]
-async fn what_was_applied_before_a_restart_is_known_after_it() {
+async fn applied_entries_survive_restart() {
     for seed in 10..14 {
         let dir = tempfile::tempdir().unwrap();
         let (mut ledger, mut twin) = (open_ledger(dir.path()).unwrap(), Twin::default());
-        // Ids come again and again: behind a restart they are answered from the files, or from what came since.
+        // Ids repeat, so after a restart some are found in the files and some in the cache.
         for (number, entry) in entries(seed, 150).into_iter().enumerate() {
             let expected = twin.apply(std::slice::from_ref(&entry));
             assert_eq!(ledger.apply(vec![entry]).await.unwrap(), expected, "seed {seed}, entry {number}");
@@ -122,7 +126,7 @@ async fn what_was_applied_before_a_restart_is_known_after_it() {
 }
 
 #[tokio::test]
-async fn entries_have_one_digest_however_they_are_grouped() {
+async fn digest_is_independent_of_batching() {
     let (one, many) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (at_once, one_by_one) = (open_ledger(one.path()).unwrap(), open_ledger(many.path()).unwrap());
     at_once.apply(entries(9, 60)).await.unwrap();
@@ -134,7 +138,7 @@ async fn entries_have_one_digest_however_they_are_grouped() {
 }
 
 #[tokio::test]
-async fn a_view_stays_at_its_index() {
+async fn view_is_isolated_from_later_applies() {
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     let all = entries(3, 120);
@@ -147,18 +151,18 @@ async fn a_view_stays_at_its_index() {
 }
 
 #[tokio::test]
-async fn an_entry_that_does_not_follow_is_refused_and_nothing_is_applied_after_it() {
+async fn non_contiguous_entry_stops_the_ledger() {
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     ledger.apply(entries(1, 5)).await.unwrap();
     let error = ledger.apply(vec![entry(7, 0, vec![place_order(1)])]).await.unwrap_err();
-    assert_eq!(error, StorageError::Unusable("the ledger's next entry is 5, not 7".to_owned()));
+    assert_eq!(error, StorageError::Unusable("the ledger expected entry 5, got 7".to_owned()));
     assert_eq!(ledger.apply(vec![entry(5, 0, vec![place_order(1)])]).await, Err(error));
     assert_eq!(ledger.meta(), Twin::of(&entries(1, 5)).meta);
 }
 
 #[tokio::test]
-async fn only_so_many_digests_are_kept() {
+async fn recent_digests_are_bounded() {
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     let count = limits::RECENT_DIGESTS_MAX as u64 + 10;
@@ -169,7 +173,7 @@ async fn only_so_many_digests_are_kept() {
 
 /// The ledger's own write-ahead log is not synced: it may end anywhere.
 #[tokio::test]
-async fn what_a_power_cut_takes_from_the_ledger_is_replayed_from_the_log() {
+async fn applies_lost_in_power_cut_are_replayed_from_log() {
     let all = entries(7, 60);
     let mut found = Vec::new();
     for quarters in 0..=4 {
@@ -204,14 +208,14 @@ async fn what_a_power_cut_takes_from_the_ledger_is_replayed_from_the_log() {
 }
 
 #[tokio::test]
-async fn damage_of_a_table_is_told_as_damage() {
+async fn corrupt_table_is_reported_as_corruption() {
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     ledger.apply(entries(1, 400)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
     drop(ledger);
     let tables = files_with(&dir.path().join("ledger/1"), "sst");
-    // The first block has the meta, which the opening reads; a block further on is read by whoever asks for it.
+    // The first block has the metadata, which is read on open. Later blocks are read on demand.
     flip(&tables[0], 1, 3);
     let damage = open_ledger(dir.path()).unwrap().scan().digest().unwrap_err();
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
@@ -220,9 +224,9 @@ async fn damage_of_a_table_is_told_as_damage() {
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
 }
 
-/// RocksDB merges tables by itself, and tells what it met to whoever writes next (`bit-flips`, seed 1).
+/// RocksDB compacts in the background, and reports what it finds to the next write.
 #[tokio::test]
-async fn damage_that_a_compaction_meets_is_told_as_damage() {
+async fn corruption_found_by_compaction_is_reported_as_corruption() {
     const WRITES_MAX: u64 = 1_000_000;
     let dir = tempfile::tempdir().unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
@@ -233,16 +237,16 @@ async fn damage_that_a_compaction_meets_is_told_as_damage() {
     let ledger = open_ledger(dir.path()).unwrap();
     let writes = async {
         for nth in 1..WRITES_MAX {
-            // It reads nothing.
+            // A blank entry reads nothing.
             ledger.apply(vec![CommittedEntry { position: position(last + nth), body: EntryBody::Blank }]).await?;
-            // Each leaves a table.
+            // Each snapshot flushes a table.
             if nth < limits::LEDGER_COMPACTION_FILES.unsigned_abs().into() {
                 ledger.build_snapshot().await?;
             }
         }
         Ok::<(), StorageError>(())
     };
-    // The writer, or seldom the last snapshot, is the first to be told.
+    // The error surfaces in an apply or, rarely, in the last snapshot.
     let damage = writes.await.unwrap_err();
     assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
 }

@@ -1,4 +1,5 @@
-//! The Raft log keeps what it reported, reports in order, and never shows a hole.
+//! Durability of the Raft log: acknowledged writes survive, callbacks run in order, and reads never
+//! have a gap.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -41,7 +42,7 @@ fn in_a_table(dir: &Path) -> PathBuf {
 }
 
 #[tokio::test]
-async fn everything_reported_is_there_after_a_restart() {
+async fn acknowledged_writes_survive_restart() {
     let dir = tempfile::tempdir().unwrap();
     let vote = Vote { term: 3, node_id: 2, committed: true };
     let log = open(dir.path());
@@ -61,7 +62,7 @@ async fn everything_reported_is_there_after_a_restart() {
 }
 
 #[tokio::test]
-async fn writes_are_reported_in_the_order_in_which_they_were_given() {
+async fn writes_are_acknowledged_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     let (done, order) = std::sync::mpsc::channel();
@@ -74,7 +75,7 @@ async fn writes_are_reported_in_the_order_in_which_they_were_given() {
 }
 
 #[tokio::test]
-async fn a_truncated_tail_is_gone_and_can_be_written_anew() {
+async fn truncated_tail_can_be_rewritten() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     write(&log, append(0..10)).unwrap();
@@ -88,7 +89,7 @@ async fn a_truncated_tail_is_gone_and_can_be_written_anew() {
 }
 
 #[tokio::test]
-async fn purged_records_are_gone_and_the_log_says_so() {
+async fn purge_removes_records_and_updates_state() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     write(&log, append(0..10)).unwrap();
@@ -103,7 +104,7 @@ async fn purged_records_are_gone_and_the_log_says_so() {
 }
 
 #[tokio::test]
-async fn a_purge_gives_room_back_though_nothing_more_is_written() {
+async fn purge_reclaims_disk_space_without_further_writes() {
     let dir = tempfile::tempdir().unwrap();
     let full_bytes = in_a_table(dir.path()).metadata().unwrap().len();
     let log = open(dir.path());
@@ -118,44 +119,44 @@ async fn a_purge_gives_room_back_though_nothing_more_is_written() {
 }
 
 #[tokio::test]
-async fn after_a_failed_write_every_later_one_fails() {
+async fn failed_write_fails_all_later_writes() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     write(&log, append(0..3)).unwrap();
     let error = write(&log, append(5..6)).unwrap_err();
-    assert_eq!(error, StorageError::Unusable("the log's next record is 3, not 5".to_owned()));
+    assert_eq!(error, StorageError::Unusable("the log expected record 3, got 5".to_owned()));
     assert_eq!(write(&log, append(3..4)), Err(error.clone()));
     assert_eq!(write(&log, LogWrite::SaveCommitted(None)), Err(error));
     assert_eq!(log.state().await.unwrap().last, Some(position(2)));
 }
 
 #[tokio::test]
-async fn a_missing_record_is_damage() {
+async fn missing_record_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     write(&open(dir.path()), append(0..5)).unwrap();
     let remove = |index| rocksdb::DB::open_default(dir.path()).unwrap().delete(keys::log_entry(index)).unwrap();
     remove(2);
     let log = open(dir.path());
     let error = log.read(0..5).await.unwrap_err().to_string();
-    assert_eq!(error, "log is damaged: record 2 is missing, the next one is 3");
+    assert_eq!(error, "log is corrupt: record 2 is missing, the next one is 3");
     assert!(log.read(2..5).await.is_err(), "a read that starts at the hole starts late");
     drop(log);
     remove(0);
     let error = RocksLog::open(dir.path()).err().unwrap().to_string();
-    assert_eq!(error, "log is damaged: the first record is 1, must be 0");
+    assert_eq!(error, "log is corrupt: the first record is 1, expected 0");
 }
 
 #[tokio::test]
-async fn a_record_that_is_another_one_is_damage() {
+async fn record_under_wrong_index_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     write(&open(dir.path()), append(0..5)).unwrap();
     rocksdb::DB::open_default(dir.path()).unwrap().put(keys::log_entry(2), record(3, 1).bytes).unwrap();
     let error = open(dir.path()).read(0..5).await.unwrap_err().to_string();
-    assert_eq!(error, "log record 2 is damaged: it says that it is record 3");
+    assert_eq!(error, "log record 2 is corrupt: it contains index 3");
 }
 
 #[tokio::test]
-async fn a_torn_tail_is_cut_off() {
+async fn torn_tail_is_dropped() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     (0..5).for_each(|index| write(&log, append(index..index + 1)).unwrap());
@@ -165,7 +166,7 @@ async fn a_torn_tail_is_cut_off() {
 }
 
 #[tokio::test]
-async fn damage_before_the_tail_does_not_open() {
+async fn corruption_before_tail_fails_open() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());
     (0..5).for_each(|index| write(&log, append(index..index + 1)).unwrap());
@@ -175,7 +176,7 @@ async fn damage_before_the_tail_does_not_open() {
 }
 
 #[tokio::test]
-async fn damage_of_a_table_is_damage_when_it_is_read() {
+async fn corrupt_table_fails_on_read() {
     let dir = tempfile::tempdir().unwrap();
     flip(&in_a_table(dir.path()), 1, 3);
     let log = open(dir.path());
@@ -185,7 +186,7 @@ async fn damage_of_a_table_is_damage_when_it_is_read() {
 
 /// A failed seek finds nothing, and the next seek clears its error: the log would seem to begin where it should.
 #[tokio::test]
-async fn damage_of_the_first_record_does_not_open() {
+async fn corrupt_first_record_fails_open() {
     let dir = tempfile::tempdir().unwrap();
     let table = in_a_table(dir.path());
     let log = open(dir.path());
@@ -222,9 +223,9 @@ fn closed_write_ahead_log(dir: &Path) -> PathBuf {
     files_with(dir, "log").remove(0)
 }
 
-/// Both kinds of damage that RocksDB's recovery mode alone takes for a torn tail.
+/// Two kinds of corruption that RocksDB's recovery mode alone would treat as a torn tail.
 #[test]
-fn a_closed_write_ahead_log_that_is_short_or_missing_does_not_open() {
+fn short_or_missing_closed_wal_fails_open() {
     let dir = tempfile::tempdir().unwrap();
     cut(&closed_write_ahead_log(dir.path()), 3);
     assert_damaged(RocksLog::open(dir.path()));
@@ -237,7 +238,7 @@ fn a_closed_write_ahead_log_that_is_short_or_missing_does_not_open() {
 }
 
 #[test]
-fn what_is_reported_is_synced_and_what_is_queued_shares_a_sync() {
+fn queued_writes_share_one_sync_before_acknowledgement() {
     let dir = tempfile::tempdir().unwrap();
     let (log, syncs) = RocksLog::open_counting_syncs(dir.path()).unwrap();
     let vote = Vote { term: 3, node_id: 2, committed: false };

@@ -1,4 +1,4 @@
-//! A snapshot is the whole ledger or it is refused.
+//! Building, transferring and installing snapshots. An incomplete or corrupt snapshot is rejected.
 
 use std::fs;
 use std::path::Path;
@@ -44,7 +44,7 @@ fn names(dir: &Path) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_received_snapshot_becomes_the_ledger_and_goes_on_from_there() {
+async fn installed_snapshot_replaces_ledger_and_applies_continue() {
     let (_source_dir, source) = ledger_with(100).await;
     let (target_dir, target) = ledger_with(20).await;
     let (meta, snapshot) = source.build_snapshot().await.unwrap();
@@ -55,7 +55,7 @@ async fn a_received_snapshot_becomes_the_ledger_and_goes_on_from_there() {
     assert_sound(&target);
     assert_eq!(target.current_snapshot().unwrap().0, meta);
 
-    // Whoever was reading goes on reading the old ledger; its files go with him.
+    // An existing reader keeps the old ledger, whose files are removed when it is dropped.
     let order = Twin::of(&entries(5, 20)).ledger.order(order_id(1)).unwrap();
     assert_eq!((before.index(), before.order(order_id(1)).unwrap()), (Some(19), order));
     assert_eq!(names(&target_dir.path().join("ledger")), ["1", "2", "CURRENT"]);
@@ -71,7 +71,7 @@ async fn a_received_snapshot_becomes_the_ledger_and_goes_on_from_there() {
 }
 
 #[tokio::test]
-async fn a_snapshot_is_of_the_moment_of_the_call() {
+async fn snapshot_captures_state_at_call() {
     let (_dir, ledger) = ledger_with(50).await;
     let building = ledger.build_snapshot();
     ledger.apply(entries(5, 60)[50..].to_vec()).await.unwrap();
@@ -80,7 +80,7 @@ async fn a_snapshot_is_of_the_moment_of_the_call() {
 }
 
 #[tokio::test]
-async fn the_newest_snapshot_is_found_after_a_restart() {
+async fn newest_snapshot_survives_restart() {
     let (dir, ledger) = ledger_with(50).await;
     let (meta, _) = ledger.build_snapshot().await.unwrap();
     assert_eq!(ledger.build_snapshot().await.unwrap().0, meta, "nothing new: the same one again");
@@ -89,7 +89,7 @@ async fn the_newest_snapshot_is_found_after_a_restart() {
 }
 
 #[tokio::test]
-async fn a_flipped_bit_on_the_way_is_refused_and_leaves_nothing() {
+async fn bit_flip_in_transit_is_rejected_and_cleaned_up() {
     let (_source_dir, source) = ledger_with(100).await;
     let (target_dir, target) = ledger_with(20).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
@@ -110,7 +110,7 @@ async fn a_flipped_bit_on_the_way_is_refused_and_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn a_flipped_bit_on_the_disk_is_refused_and_the_old_ledger_stands() {
+async fn bit_flip_on_disk_is_rejected_and_old_ledger_remains() {
     let (source_dir, source) = ledger_with(100).await;
     let (target_dir, target) = ledger_with(20).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
@@ -129,7 +129,7 @@ async fn a_flipped_bit_on_the_disk_is_refused_and_the_old_ledger_stands() {
 }
 
 #[tokio::test]
-async fn a_sender_finds_the_damage_of_its_own_files() {
+async fn sender_detects_corrupt_files() {
     let gone: fn(&Path) = |file| fs::remove_file(file).unwrap();
     // In place of the file: the ledger has a link to it.
     let rewritten = |file: &Path, change: fn(&mut Vec<u8>)| {
@@ -151,7 +151,7 @@ async fn a_sender_finds_the_damage_of_its_own_files() {
 }
 
 #[tokio::test]
-async fn a_sender_whose_ledger_has_lost_a_record_finds_out_before_anybody_has_its_snapshot() {
+async fn sender_detects_lost_record_before_last_chunk() {
     let (dir, source) = ledger_with(100).await;
     drop(source);
     let mut options = rocksdb::Options::default();
@@ -164,14 +164,14 @@ async fn a_sender_whose_ledger_has_lost_a_record_finds_out_before_anybody_has_it
     let files = || names(&dir.path().join("snapshots").join(snapshot.name()));
     let before = files();
     let chunks: Vec<_> = snapshot.chunks().collect().await;
-    assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("scans as")));
+    assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("the records hash to")));
     let sent_bytes: u64 = chunks.iter().flatten().map(|chunk| chunk.len() as u64).sum();
     assert!(sent_bytes < snapshot.manifest().files.iter().map(|file| file.size_bytes).sum::<u64>());
-    assert_eq!(files(), before, "counting writes nothing");
+    assert_eq!(files(), before, "verifying the digest writes nothing");
 }
 
 #[tokio::test]
-async fn files_that_do_not_hold_the_promised_state_are_refused() {
+async fn snapshot_with_wrong_digest_is_rejected() {
     let (_source_dir, source) = ledger_with(100).await;
     let (_target_dir, target) = ledger_with(20).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
@@ -188,7 +188,7 @@ async fn files_that_do_not_hold_the_promised_state_are_refused() {
 }
 
 #[tokio::test]
-async fn a_manifest_cannot_name_a_file_elsewhere() {
+async fn manifest_path_traversal_is_rejected() {
     let (_source_dir, source) = ledger_with(30).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
     for name in ["../CURRENT", "/etc/passwd", "", "stampede-manifest", ".."] {
@@ -200,7 +200,7 @@ async fn a_manifest_cannot_name_a_file_elsewhere() {
 }
 
 #[tokio::test]
-async fn a_transfer_that_breaks_off_leaves_nothing() {
+async fn aborted_transfer_leaves_no_files() {
     let (_source_dir, source) = ledger_with(30).await;
     let (target_dir, target) = ledger_with(5).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
@@ -212,7 +212,7 @@ async fn a_transfer_that_breaks_off_leaves_nothing() {
 }
 
 #[tokio::test]
-async fn the_last_two_are_kept_and_an_older_one_while_it_is_in_use() {
+async fn two_newest_snapshots_and_those_in_use_are_kept() {
     let (dir, ledger) = ledger_with(10).await;
     let (_, oldest) = ledger.build_snapshot().await.unwrap();
     let mut metas: Vec<LedgerMeta> = Vec::new();
@@ -236,7 +236,7 @@ async fn the_last_two_are_kept_and_an_older_one_while_it_is_in_use() {
 }
 
 #[tokio::test]
-async fn a_build_that_ends_after_a_newer_install_is_not_the_newest() {
+async fn slow_build_does_not_replace_newer_install() {
     let (_source_dir, source) = ledger_with(100).await;
     let (target_dir, target) = ledger_with(50).await;
     let (meta, snapshot) = source.build_snapshot().await.unwrap();
@@ -250,7 +250,7 @@ async fn a_build_that_ends_after_a_newer_install_is_not_the_newest() {
 }
 
 #[tokio::test]
-async fn an_install_leaves_a_replaced_ledger_to_its_readers() {
+async fn install_keeps_old_generation_for_readers() {
     let (_source_dir, source) = ledger_with(100).await;
     let (target_dir, target) = ledger_with(20).await;
     let before = target.view();
@@ -268,11 +268,12 @@ async fn an_install_leaves_a_replaced_ledger_to_its_readers() {
 }
 
 #[tokio::test]
-async fn a_snapshot_of_another_format_is_refused() {
+async fn snapshot_in_unsupported_format_is_rejected() {
     let (dir, ledger) = ledger_with(30).await;
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
     let newer = SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
-    let expected = StorageError::Unusable("the snapshot has format 5, this program knows formats 3 to 4".to_owned());
+    let expected =
+        StorageError::Unusable("the snapshot has format 5, but this program supports only formats 3 to 4".to_owned());
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);
     let manifest = dir.path().join("snapshots").join(snapshot.name()).join("stampede-manifest");
@@ -280,11 +281,12 @@ async fn a_snapshot_of_another_format_is_refused() {
     assert_eq!(open_ledger(dir.path()).err(), Some(expected), "on the disk");
 }
 
-/// What goes, goes on another thread: that of a transfer lets go of its handle a moment after the stream's end.
+/// Files are removed on another thread, and a transfer's thread drops its handle shortly after the
+/// stream ends.
 async fn wait_until(condition: impl Fn() -> bool) {
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
     while !condition() {
-        assert!(tokio::time::Instant::now() < deadline, "waited in vain");
+        assert!(tokio::time::Instant::now() < deadline, "timed out");
         tokio::task::yield_now().await;
     }
 }

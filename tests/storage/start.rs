@@ -1,4 +1,5 @@
-//! Consensus over what a crash left on disk: nobody may be sent a snapshot that ends before the log begins.
+//! Starting consensus on what a crash left. A node must never offer a snapshot that ends before its
+//! log begins.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use stampede::transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 use crate::support::{append, entries, position, write};
 
 /// Longer than a start takes.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn settings() -> NodeSettings {
     NodeSettings {
@@ -28,7 +29,8 @@ fn settings() -> NodeSettings {
     }
 }
 
-/// The log has lost what the ledger applied through `through`: it begins behind that, and so does the newest snapshot.
+/// The log has lost entries that the ledger applied up to `through`. After the start, the log must
+/// be purged and a snapshot must exist at that position.
 pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosition) {
     let data = Arc::new(DataDir::open(dir, 1).unwrap());
     let (log, ledger) = data.open_stores().unwrap();
@@ -37,7 +39,7 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
         Node::start(settings(), log, ledger.clone(), peers, Arc::new(stampede::clock::unix_ms)).await.unwrap();
     let mut changes = node.status_changes();
     while node.status().purged.is_none() {
-        assert!(tokio::time::timeout(PATIENCE, changes.changed()).await.expect("the log begins behind the ledger"));
+        assert!(tokio::time::timeout(TIMEOUT, changes.changed()).await.expect("the log begins behind the ledger"));
     }
     let status = node.status();
     assert_eq!((status.purged, status.snapshot, status.applied), (Some(through), Some(through), Some(through)));
@@ -46,7 +48,7 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
 }
 
 #[tokio::test]
-async fn a_log_that_lost_what_the_ledger_applied_begins_behind_a_new_snapshot() {
+async fn log_behind_ledger_restarts_after_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
     write(&log, append(0..10)).unwrap();
@@ -58,7 +60,7 @@ async fn a_log_that_lost_what_the_ledger_applied_begins_behind_a_new_snapshot() 
 }
 
 #[tokio::test]
-async fn a_log_that_is_purged_past_the_newest_snapshot_gets_a_newer_one() {
+async fn log_purged_past_newest_snapshot_gets_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();

@@ -1,5 +1,5 @@
-//! Decoding refuses what was never written: one row for each field that a bug or a damaged byte could leave empty or out of its
-//! range. And it goes on reading what may have been written: the ranges of format 3.
+//! Strict decoding. Each field that a bug or a corrupt byte could leave empty or out of range has a
+//! row that must be rejected. Every value in the ranges of format 3 must still be accepted.
 
 use prost::Message;
 use stampede::proto::storage as proto;
@@ -129,7 +129,7 @@ fn applied(first_number: u64, quantity: u32) -> proto::PaymentRecord {
     proto::PaymentRecord { outcome, series_code: "A24".into(), first_number, quantity, ..payment() }
 }
 
-/// A record or command of this kind, changed; none if it is read.
+/// Mutates a valid record or command, and returns the decoding error, if any.
 fn refusal<M: Message, T>(
     mut message: M,
     change: impl FnOnce(&mut M),
@@ -257,7 +257,7 @@ fn in_reply(change: fn(&mut proto::Reply)) -> Option<String> {
 
 #[test]
 #[rustfmt::skip]
-fn a_command_that_was_never_written_is_damage() {
+fn invalid_command_is_corruption() {
     let rows = [
         (refusal(proto::Command::default(), |_| {}, codec::command_from_proto), "command: kind is missing"),
         (in_open_series(|c| c.series_code.clear()), "OpenSeries command: series_code must have 3 to 3 characters, has 0"),
@@ -286,7 +286,7 @@ fn a_command_that_was_never_written_is_damage() {
         (in_set_policy(|c| c.version = 0), "SetPolicy command: version must be 1 to 4294967295, is 0"),
         (in_set_policy(|c| c.void_refund_percent = 101), "SetPolicy command: void_refund_percent must be 1 to 100, is 101"),
         (in_set_policy(|c| c.void_window_ms = 999), "SetPolicy command: void_window_ms must be 1000 to 31622400000, is 999"),
-        (in_batch(1_001), "command batch: has 1001 commands, at most 1000 fit"),
+        (in_batch(1_001), "command batch: has 1001 commands, the limit is 1000"),
     ];
     for (found, expect) in rows {
         assert_eq!(found.as_deref(), Some(expect));
@@ -295,7 +295,7 @@ fn a_command_that_was_never_written_is_damage() {
 
 #[test]
 #[rustfmt::skip]
-fn a_record_that_was_never_written_is_damage() {
+fn invalid_record_is_corruption() {
     let rows = [
         (in_series(|r| r.capacity = 0), "series record: capacity must be 1 to 1000000000, is 0"),
         (in_series(|r| r.first_number = (1 << 45) - 9), "series record: capacity must be 1 to 9, is 10"),
@@ -341,7 +341,7 @@ fn a_record_that_was_never_written_is_damage() {
         (in_payment(applied(1, 2), |r| r.series_code.clear()), "payment record: series_code must have 3 to 3 characters, has 0"),
         (in_payment(applied(1, 2), |r| r.quantity = 0), "payment record: quantity must be 1 to 10000, is 0"),
         (in_payment(applied((1 << 45) - 1, 2), |_| {}), "payment record: last number must be 0 to 35184372088831, is 35184372088832"),
-        (in_totals(|_| {}), "totals record: counts nothing"),
+        (in_totals(|_| {}), "totals record: all fields are zero"),
         (in_totals(|r| r.refunds_settled = 1), "totals record: 1 refunds settled of 0"),
         (in_meta(|r| r.digest.clear()), "ledger meta: digest must have 32 bytes, has 0"),
         (in_meta(|r| r.audit_head.clear()), "ledger meta: audit_head must have 32 bytes, has 0"),
@@ -360,10 +360,10 @@ fn a_record_that_was_never_written_is_damage() {
     }
 }
 
-/// The widest values of format 3, in numbers, not by the names in `limits.rs`: a narrower limit would leave a node that cannot
-/// read what it wrote.
+/// The extreme values of format 3. They are literals rather than constants from `limits`, because
+/// narrowing a limit would leave a node unable to read its own data.
 #[test]
-fn what_may_have_been_written_is_read() {
+fn extreme_valid_values_are_accepted() {
     let rows = [
         ("as they are", [in_open_series(|_| {}), in_place_order(|_| {}), in_record_payment(|_| {}), in_series(|_| {})]),
         (

@@ -1,4 +1,4 @@
-//! Entries to apply, and a ledger in memory to compare with.
+//! Test support: generated entries, and an in-memory ledger to compare against.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -169,7 +169,7 @@ pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
     RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"))
 }
 
-/// Counted anew from the records of what is due.
+/// Checks the totals of refunds due against the refund records.
 pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     let view = ledger.view();
     let mut expected: BTreeMap<RefundReason, Due> = RefundReason::ALL.map(|reason| (reason, Due::default())).into();
@@ -181,7 +181,7 @@ pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     assert!(view.refunds_due_by_reason().by_reason().eq(expected), "{:?}", view.refunds_due_by_reason());
 }
 
-/// What the ledger says of itself is what it holds.
+/// Checks the ledger's metadata against its contents.
 pub(crate) fn assert_sound(ledger: &RocksLedger) {
     let scan = ledger.scan();
     assert_eq!(scan.digest().unwrap(), scan.meta().digest);
@@ -197,7 +197,7 @@ pub(crate) fn files_with(dir: &Path, extension: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Turns a bit around, `part` of `parts` into the file.
+/// Flips one bit, at the fraction `part / parts` of the file.
 pub(crate) fn flip(path: &Path, part: usize, parts: usize) {
     let mut bytes = fs::read(path).unwrap();
     let at = bytes.len() * part / parts;
@@ -214,7 +214,7 @@ pub(crate) fn append(indexes: std::ops::Range<u64>) -> LogWrite {
     LogWrite::Append(indexes.map(|index| record(index, 1)).collect())
 }
 
-/// Writes and waits for the answer.
+/// Writes and waits for the acknowledgement.
 pub(crate) fn write(log: &RocksLog, write: LogWrite) -> Result<(), StorageError> {
     let (done, result) = std::sync::mpsc::channel();
     log.write(write, Box::new(move |written| done.send(written).unwrap()));

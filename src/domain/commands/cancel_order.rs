@@ -1,4 +1,4 @@
-//! `CancelOrder`: gives up an order that waits for its payment, and frees its stamps. A payment that is on its way will be
+//! `CancelOrder`: cancels an unpaid order and frees its stamps. A payment that arrives later is
 //! recorded as a refund due.
 
 use super::{Step, series_of_order};

@@ -1,5 +1,5 @@
-//! `ExpireOrders`: frees the stamps of orders that were not paid in time, oldest expiry first. The leader proposes it; time
-//! is the ledger's, so that every node expires the same orders.
+//! `ExpireOrders`: frees the stamps of orders that were not paid in time, oldest expiry first. The
+//! leader proposes it. It uses ledger time, so every node expires the same orders.
 
 use std::collections::BTreeMap;
 

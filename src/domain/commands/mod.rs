@@ -1,8 +1,9 @@
-//! One file per command. [`apply`] is the only way in.
+//! Command handlers, one file per command. [`apply`] is the only entry point.
 //!
-//! Every command first asks whether its id is already there: then the answer is the original one (same body) or a refusal
-//! (another body), whatever else would hold. Only after that come the other refusals, in the order of
-//! [`Refusal`](super::decision::Refusal). A refusal changes nothing.
+//! Every command first checks whether its id already exists. If it does, the reply is the original
+//! one when the request is the same, and a refusal when it differs, whatever else would apply. The
+//! other refusals follow in the order of [`Refusal`](super::decision::Refusal). A refusal changes
+//! nothing.
 
 mod cancel_order;
 mod expire_orders;
@@ -25,7 +26,7 @@ use super::totals::Totals;
 /// Decides one command at `place`, with the ledger's clock at `now` (already clamped: never before the ledger's time).
 ///
 /// # Errors
-/// The view could not be read. Refusals are no errors: they are outcomes.
+/// The view could not be read. A refusal is an outcome, not an error.
 pub fn apply<V: LedgerView>(view: &V, place: Place, now: LedgerTime, command: &Command) -> Result<Decision, V::Error> {
     let step = Step { place, now };
     match command {
@@ -43,8 +44,9 @@ pub fn apply<V: LedgerView>(view: &V, place: Place, now: LedgerTime, command: &C
     }
 }
 
-/// The ledger's time for an entry that was proposed at `proposed_at`, and the change that keeps it, if it moves. Storage asks
-/// once for each entry, before its commands: a leader whose clock is behind cannot take the ledger back in time.
+/// Returns the ledger time for an entry proposed at `proposed_at`, and the change that stores it if
+/// it advanced. Storage calls this once per entry, before its commands, so a leader whose clock is
+/// behind cannot move the ledger back in time.
 ///
 /// # Errors
 /// The view could not be read.
@@ -63,7 +65,7 @@ struct Step {
     now: LedgerTime,
 }
 
-/// The first field whose value is not that of the record with the same id, by its name in the request.
+/// Returns the request's name for the first field that differs from the existing record.
 fn first_unequal<const N: usize>(fields: [(&'static str, bool); N]) -> Option<&'static str> {
     fields.into_iter().find_map(|(field, is_same)| (!is_same).then_some(field))
 }
@@ -73,7 +75,7 @@ fn series_of_order<V: LedgerView>(view: &V, code: SeriesCode) -> Result<Series, 
     Ok(view.series(code)?.expect("an order is placed in a series that exists, and no series is ever removed"))
 }
 
-/// The policy that holds for what is decided now.
+/// Returns the policy that is currently in force.
 fn policy_in_force<V: LedgerView>(view: &V, totals: &Totals) -> Result<PolicyTerms, V::Error> {
     if totals.policy_version == 0 {
         return Ok(PolicyTerms::INITIAL);

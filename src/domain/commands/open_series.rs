@@ -1,7 +1,8 @@
-//! `OpenSeries`: the operator brings a run of serial numbers on sale. [`SeriesTerms`] keep their limits.
+//! `OpenSeries`: puts a range of serial numbers on sale. [`SeriesTerms`] enforces the limits.
 //!
-//! Runs of different series may overlap in their numbers: a stamp is a series *and* a number. All have one key, so that each node
-//! can tell by any of them whether the codes that it prints and verifies are those of the others.
+//! The ranges of different series may overlap, because a stamp is identified by its series *and*
+//! its number. All series use one serial key, so a node can check against any of them that it
+//! prints and verifies the same codes as its peers.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

@@ -1,4 +1,5 @@
-//! `PlaceOrder`: an account wants stamps. They are reserved at once, so that a payment in time cannot fail for lack of stock.
+//! `PlaceOrder`: orders stamps for an account. They are reserved at once, so that a timely payment
+//! cannot fail for lack of stock.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

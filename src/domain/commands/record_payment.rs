@@ -1,7 +1,8 @@
-//! `RecordPayment`: money was received. The order's stamps are issued in the same step, so that *paid but not issued* is not
-//! a state; money that cannot issue stamps is owed back whole, for a reason that is recorded with it.
+//! `RecordPayment`: records received money. The order's stamps are issued in the same step, so
+//! *paid but not issued* is not a state. A payment that cannot issue stamps becomes a refund due in
+//! full, and the reason is recorded with it.
 //!
-//! A waiting order whose time is up stays payable until `ExpireOrders` has taken its reservation away.
+//! An unpaid order past its expiry stays payable until `ExpireOrders` releases its reservation.
 
 use super::{Step, first_unequal, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
@@ -79,7 +80,8 @@ fn judge<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<Verd
         OrderState::Issued { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::AlreadyPaid)),
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
-    // More is wrong too: an order is paid exactly or not at all, and what is owed back is a whole payment.
+    // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is
+    // refunded.
     if amount != order.amount {
         return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
     }

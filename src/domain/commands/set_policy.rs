@@ -1,5 +1,6 @@
-//! `SetPolicy`: what voids give back from now on. The version is what it is known by: each follows the one before, so that two
-//! operators cannot overwrite each other unseen. What is due already stays as it is.
+//! `SetPolicy`: sets the refund terms of future voids. The version is the policy's id and must
+//! follow the previous one, so two operators cannot overwrite each other unnoticed. Refunds that
+//! are already due do not change.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

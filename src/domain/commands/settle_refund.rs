@@ -1,5 +1,5 @@
-//! `SettleRefund`: the money that was owed back for a payment was paid out. Recorded once; the amount is asked for so that nobody
-//! settles another sum than is owed.
+//! `SettleRefund`: records, once, that a payment's refund was paid out. The request must state the
+//! amount, so that a refund cannot be settled for a different sum than is due.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

@@ -1,5 +1,5 @@
-//! `StampDocument`: puts the order's next unused stamp on a document. The same document again gets the same stamp, so that a
-//! broken connection cannot burn one.
+//! `StampDocument`: puts the order's next unused stamp on a document. A retry with the same
+//! document gets the same stamp, so a broken connection cannot waste one.
 
 use super::Step;
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

@@ -1,5 +1,6 @@
-//! `VoidOrder`: the buyer gives an issued order back, whole, before any of its stamps is used and within the window of the policy.
-//! What the policy gives back is a refund due; the rest is held. The serials are void for ever.
+//! `VoidOrder`: returns a whole issued order, before any of its stamps is used and within the
+//! policy's window. The share that the policy refunds becomes a refund due, and the rest is held.
+//! The serial numbers are void permanently.
 
 use super::{Step, policy_in_force, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

@@ -1,8 +1,13 @@
-//! Predicates over a whole ledger, one file for each group. They count from the records alone and share no code with the
-//! commands that they judge. [`contradictions`] alone asks the kept sums instead. Five of them compare two states ([`order_moved_along_arrows`], [`payment_never_changed`],
-//! [`refund_only_settled`], [`stamping_never_changed`], [`policy_never_changed`]); the others judge one, all of them in [`violations`]. A ledger on disk is judged by absorbing its scan into a [`MemoryLedger`].
+//! Invariants of the ledger, one file per group.
 //!
-//! Not here: what only the outside can see (lost acknowledgements, answers that differ); the drill judges that.
+//! The predicates count from the records alone and share no code with the commands that they check.
+//! Only [`contradictions`] uses the stored totals instead. Five predicates compare two states
+//! ([`order_moved_along_arrows`], [`payment_never_changed`], [`refund_only_settled`],
+//! [`stamping_never_changed`], [`policy_never_changed`]). The rest check one state, and
+//! [`violations`] runs them all. To check a ledger on disk, load its scan into a [`MemoryLedger`].
+//!
+//! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
+//! responses, are checked by the drills.
 
 mod money;
 mod payments;
@@ -27,20 +32,20 @@ pub use transitions::order_moved_along_arrows;
 use super::ledger::MemoryLedger;
 use super::names::{DocumentDigest, OrderId, PaymentName, SeriesCode};
 
-/// What is broken, and where to look.
+/// A broken invariant and the records involved.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
     #[error("stamp {number} of series {series} is issued to order {first} and to order {second}")]
     DuplicateSerial { series: SeriesCode, number: u64, first: OrderId, second: OrderId },
-    #[error("order {order} has stamps outside of its series' issued run")]
+    #[error("order {order} has stamps outside the issued range of its series")]
     SerialOutsideRange { order: OrderId },
-    #[error("series {series}: {what} is {kept}, its orders say {counted}")]
+    #[error("series {series}: {what} is stored as {kept}, but its orders add up to {counted}")]
     StockUnaccounted { series: SeriesCode, what: &'static str, kept: u64, counted: u64 },
     #[error(
         "Rp{received} received, but Rp{issued_value} issued, Rp{held} held, Rp{refund_due} refund due and Rp{refunded} refunded"
     )]
     MoneyUnaccounted { received: u128, issued_value: u128, held: u128, refund_due: u128, refunded: u128 },
-    #[error("order {order} is issued without a payment that was applied to it")]
+    #[error("order {order} is issued without an applied payment")]
     IssuedWithoutPayment { order: OrderId },
     #[error("payment {payment} is applied, but order {order} is not issued for it")]
     AppliedWithoutIssue { payment: PaymentName, order: OrderId },
@@ -48,13 +53,13 @@ pub enum Violation {
     PaymentCountedTwice { order: OrderId, first: PaymentName, second: PaymentName },
     #[error("payment {payment} {conflict}")]
     RefundMisplaced { payment: PaymentName, conflict: &'static str },
-    #[error("policy {version} does not follow the one before, or has changed")]
+    #[error("policy {version} is out of sequence, or has changed")]
     PolicyMisplaced { version: u32 },
     #[error("the stamp of order {order} on document {document} {conflict}")]
     StampMisplaced { order: OrderId, document: DocumentDigest, conflict: &'static str },
-    #[error("the amount of order {order} is not its quantity times the face value, or was not what was paid")]
+    #[error("the amount of order {order} is not its quantity times the face value, or differs from what was paid")]
     AmountWrong { order: OrderId },
-    #[error("the totals keep {field} as {kept}, the records say {counted}")]
+    #[error("the total {field} is stored as {kept}, but the records add up to {counted}")]
     TotalsWrong { field: &'static str, kept: u128, counted: u128 },
     #[error("order {order} {strayed}")]
     OrderStrayed { order: OrderId, strayed: &'static str },
@@ -66,7 +71,7 @@ pub enum Violation {
     StampingChanged { order: OrderId, document: DocumentDigest, changed: &'static str },
 }
 
-/// Every predicate over one state; empty if all hold.
+/// Runs every single-state predicate. Empty if all hold.
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
     [
@@ -130,7 +135,7 @@ mod fixture {
             (2_000, Command::ExpireOrders { limit: 10 }),
             (2_000, place(AWAITING)),
             (2_100, pay("p4", AWAITING, 29_999)),
-            // Behind the others, so that their numbers stay.
+            // Placed last, so that the other orders keep their stamp numbers.
             (2_200, place(VOIDED)),
             (2_300, pay("p5", VOIDED, 30_000)),
             (2_400, Command::VoidOrder { order: VOIDED }),
@@ -165,12 +170,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ledger_made_by_the_commands_breaks_nothing() {
+    fn ledger_built_by_commands_has_no_violations() {
         assert_eq!(violations(&fixture::clean()), []);
     }
 
     #[test]
-    fn an_empty_ledger_breaks_nothing() {
+    fn empty_ledger_has_no_violations() {
         assert_eq!(violations(&MemoryLedger::default()), []);
     }
 }

@@ -1,4 +1,5 @@
-//! received = issued value + held + refund due + refunded. A payment stands for the stamps of one order, once.
+//! Money invariants: received = issued value + held + refund due + refunded, and a payment pays for
+//! at most one order, once.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +8,9 @@ use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{OrderId, PaymentName, Rupiah};
 use crate::domain::payment::PaymentOutcome;
 
-/// Counts what came in from the payments, the value of what is issued and was voided from the orders, and what is or was owed
-/// back from the refunds. Held is what a voided order cost more than its refund gives.
+/// Sums the money received from the payments, the issued and held value from the orders, and the
+/// money due and refunded from the refunds. The held value of a voided order is its price minus its
+/// refund.
 #[must_use]
 pub fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
     let idr = |amount: Rupiah| u128::from(amount.as_idr());
@@ -47,7 +49,7 @@ pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Viola
     wrong.map(|order| Violation::AmountWrong { order: order.id }).collect()
 }
 
-/// Orders that were issued and applied payments belong to each other one to one, and agree on the stamps.
+/// Issued orders and applied payments match one to one, and agree on the stamps.
 #[must_use]
 pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
     let mut found = Vec::new();
@@ -89,14 +91,14 @@ mod tests {
     }
 
     #[test]
-    fn money_of_a_clean_ledger_adds_up() {
+    fn clean_ledger_money_adds_up() {
         assert_eq!(money_adds_up(&clean()), []);
         assert_eq!(each_order_is_priced_and_paid_exactly(&clean()), []);
         assert_eq!(each_payment_counts_once(&clean()), []);
     }
 
     #[test]
-    fn a_payment_that_changed_its_amount_is_missed_in_the_sum_and_at_its_order() {
+    fn changed_payment_amount_is_detected() {
         let mut ledger = clean();
         damage_payment(&mut ledger, "p1", |record| record.amount = Rupiah::from_idr(1));
         let (issued_value, held) = (60_000, 7_500);
@@ -108,21 +110,21 @@ mod tests {
     }
 
     #[test]
-    fn an_order_that_is_not_its_price_is_named() {
+    fn mispriced_order_is_detected() {
         let mut ledger = clean();
         ledger.damage_order(AWAITING, |order| order.amount = Rupiah::from_idr(29_999));
         assert_eq!(each_order_is_priced_and_paid_exactly(&ledger), [Violation::AmountWrong { order: AWAITING }]);
     }
 
     #[test]
-    fn an_issue_for_a_payment_that_is_owed_back_is_named() {
+    fn issue_for_refunded_payment_is_detected() {
         let mut ledger = clean();
         damage_payment(&mut ledger, "p1", |record| record.outcome = PaymentOutcome::AlreadyPaid);
         assert_eq!(each_payment_counts_once(&ledger), [Violation::IssuedWithoutPayment { order: ISSUED }]);
     }
 
     #[test]
-    fn two_payments_applied_to_one_order_are_named() {
+    fn two_payments_for_one_order_are_detected() {
         let mut ledger = clean();
         let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
         damage_payment(&mut ledger, "p3", |record| record.outcome = applied);
@@ -131,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_applied_to_an_order_that_is_not_issued_is_named() {
+    fn applied_payment_without_issue_is_detected() {
         let mut ledger = clean();
         let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
         damage_payment(&mut ledger, "p4", |record| record.outcome = applied);

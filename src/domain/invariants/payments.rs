@@ -1,10 +1,10 @@
-//! A payment is recorded once and never changes: its outcome is the answer to every retry. (What becomes of a refund due is a
-//! record of its own.)
+//! Payment invariant: a payment is recorded once and never changes, so every retry gets the same
+//! outcome. Its refund, if any, is a separate record.
 
 use super::Violation;
 use crate::domain::payment::Payment;
 
-/// Judges one payment between two states of the ledger, however far apart.
+/// Checks one payment between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// The payment vanished or was rewritten.
@@ -25,7 +25,7 @@ mod tests {
     use crate::domain::PaymentOutcome;
 
     #[test]
-    fn a_payment_that_is_new_or_as_before_has_not_changed() {
+    fn new_or_unchanged_payment_passes() {
         let ledger = clean();
         let recorded = ledger.peek_payment(&payment("p1"));
         assert!(recorded.is_some());
@@ -35,12 +35,12 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_that_vanishes_or_is_rewritten_is_named() {
+    fn lost_or_rewritten_payment_is_detected() {
         let ledger = clean();
         let recorded = ledger.peek_payment(&payment("p4"));
         let changed = |changed| Err(Violation::PaymentChanged { payment: payment("p4"), changed });
         assert_eq!(payment_never_changed(recorded, None), changed("vanished"));
-        // A refund due that turns into another: no sum would tell.
+        // One refund reason turns into another, which no sum would reveal.
         let rewritten = Payment { outcome: PaymentOutcome::NoStock, ..recorded.expect("in the fixture").clone() };
         assert_eq!(payment_never_changed(recorded, Some(&rewritten)), changed("was rewritten"));
     }

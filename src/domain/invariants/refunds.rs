@@ -1,5 +1,5 @@
-//! Issued XOR refunded: a payment stands for the stamps of an issued order, or for a refund, never for both and never for neither. A
-//! refund changes once, when it is settled.
+//! Refund and policy invariants. Every payment has either the stamps of an issued order or a
+//! refund, never both and never neither. A refund changes only once, when it is settled.
 
 use super::Violation;
 use crate::domain::ledger::MemoryLedger;
@@ -8,7 +8,7 @@ use crate::domain::payment::{Payment, PaymentOutcome};
 use crate::domain::policy::{Policy, PolicyTerms};
 use crate::domain::refund::{Refund, RefundReason};
 
-/// Judges every payment with its refund, and every refund with its payment.
+/// Checks every payment against its refund, and every refund against its payment.
 #[must_use]
 pub fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
     let conflicts = ledger.all_payments().filter_map(|payment| {
@@ -17,7 +17,7 @@ pub fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
     });
     let strays = ledger.all_refunds().filter(|refund| ledger.peek_payment(&refund.payment).is_none());
     let strays = strays.map(|refund| {
-        let conflict = "has a refund and was never recorded";
+        let conflict = "has a refund but was never recorded";
         Violation::RefundMisplaced { payment: refund.payment.clone(), conflict }
     });
     conflicts.chain(strays).collect()
@@ -31,20 +31,25 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -
     match (&payment.outcome, refund) {
         (_, Some(refund)) if refund.order != payment.order => Some("has a refund for another order"),
         (PaymentOutcome::Applied(_), None) => {
-            is_voided().then_some("was applied, its order is voided, and nothing is owed back")
+            is_voided().then_some("was applied and its order is voided, but it has no refund")
         }
         (PaymentOutcome::Applied(_), Some(refund)) => match refund.reason {
-            RefundReason::Void if !is_voided() => Some("stands for issued stamps and for a refund"),
+            RefundReason::Void if !is_voided() => Some("has both issued stamps and a refund"),
             RefundReason::Void => void_conflict(ledger, payment, refund),
-            _ => Some("was applied, and has a refund that no void made"),
+            _ => Some("was applied, but has a refund that is not from a void"),
         },
-        (_, None) => Some("issued nothing, and nothing is owed back"),
-        (outcome, Some(refund)) if RefundReason::of(outcome) != Some(refund.reason) => Some("has a refund for another reason"),
-        (_, Some(refund)) => (refund.amount != payment.amount).then_some("issued nothing, and is not owed back whole"),
+        (_, None) => Some("issued nothing, but has no refund"),
+        (outcome, Some(refund)) if RefundReason::of(outcome) != Some(refund.reason) => {
+            Some("has a refund with the wrong reason")
+        }
+        (_, Some(refund)) => {
+            (refund.amount != payment.amount).then_some("issued nothing, but its refund is not the full amount")
+        }
     }
 }
 
-/// Counts anew what the policy in force at the void gives back, and whether it allowed the void.
+/// Recomputes the refund under the policy in force at the void, and checks that the policy allowed
+/// the void.
 fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund) -> Option<&'static str> {
     let set_before = ledger.all_policies().filter(|policy| policy.set < refund.due);
     let terms = set_before.max_by_key(|policy| policy.set).map_or(PolicyTerms::INITIAL, |policy| policy.terms);
@@ -52,11 +57,11 @@ fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund) -> O
     let hundredths = paid * u128::from(terms.void_refund_percent().get());
     let rounded_up = hundredths / 100 + u128::from(hundredths % 100 > 0);
     if u128::from(refund.amount.as_idr()) != rounded_up {
-        return Some("has a refund that its policy does not give");
+        return Some("has a refund that differs from the policy's amount");
     }
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
-    // Asked for in the last moment of the window is in time.
-    (waited_ms > terms.void_window_ms()).then_some("was voided after its time")
+    // A void at the last instant of the window is in time.
+    (waited_ms > terms.void_window_ms()).then_some("was voided after its window closed")
 }
 
 /// Versions are 1, 2, 3 and so on, each set after the one before.
@@ -71,7 +76,7 @@ pub fn policies_follow_each_other(ledger: &MemoryLedger) -> Vec<Violation> {
     misplaced.map(|(_, policy)| Violation::PolicyMisplaced { version: policy.terms.version() }).collect()
 }
 
-/// Judges one policy between two states of the ledger, however far apart.
+/// Checks one policy between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// It vanished or was rewritten.
@@ -82,7 +87,7 @@ pub fn policy_never_changed(before: Option<&Policy>, after: Option<&Policy>) -> 
     }
 }
 
-/// Judges one refund between two states of the ledger, however far apart.
+/// Checks one refund between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// The refund vanished, was rewritten, or was settled twice.
@@ -91,7 +96,7 @@ pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> R
     let changed = match after {
         None => "vanished",
         Some(after) if after == before => return Ok(()),
-        Some(_) if before.settled.is_some() => "was settled, and changed again",
+        Some(_) if before.settled.is_some() => "changed after it was settled",
         Some(after) if (Refund { settled: None, ..after.clone() }) == *before => return Ok(()),
         Some(_) => "was rewritten",
     };
@@ -118,35 +123,35 @@ mod tests {
     }
 
     #[test]
-    fn each_payment_of_a_clean_ledger_is_issued_or_owed_back() {
+    fn clean_ledger_payments_are_issued_or_refunded() {
         assert_eq!(issued_or_refunded_never_both(&clean()), []);
     }
 
     #[test]
-    fn a_refund_beside_issued_stamps_is_named() {
+    fn refund_for_issued_stamps_is_detected() {
         let mut ledger = clean();
         let refund = ledger.peek_refund(&payment("p5")).expect("voided in the fixture").clone();
         let order = ledger.peek_payment(&payment("p1")).expect("in the fixture").order;
         ledger.absorb(Change::Refund(Refund { payment: payment("p1"), order, ..refund }));
-        assert_eq!(issued_or_refunded_never_both(&ledger), named("p1", "stands for issued stamps and for a refund"));
+        assert_eq!(issued_or_refunded_never_both(&ledger), named("p1", "has both issued stamps and a refund"));
     }
 
     #[test]
-    fn a_refund_of_the_wrong_amount_or_reason_is_named() {
+    fn wrong_refund_amount_or_reason_is_detected() {
         let found = damaged("p4", |refund| refund.amount = Rupiah::from_idr(1));
-        assert_eq!(found, named("p4", "issued nothing, and is not owed back whole"));
+        assert_eq!(found, named("p4", "issued nothing, but its refund is not the full amount"));
         let found = damaged("p4", |refund| refund.reason = RefundReason::NoStock);
-        assert_eq!(found, named("p4", "has a refund for another reason"));
+        assert_eq!(found, named("p4", "has a refund with the wrong reason"));
         for wrong in [22_499, 22_501] {
             let found = damaged("p5", |refund| refund.amount = Rupiah::from_idr(wrong));
-            assert_eq!(found, named("p5", "has a refund that its policy does not give"));
+            assert_eq!(found, named("p5", "has a refund that differs from the policy's amount"));
         }
         let found = damaged("p5", |refund| refund.due_at.0 += VOID_WINDOW_MS_DEFAULT);
-        assert_eq!(found, named("p5", "was voided after its time"));
+        assert_eq!(found, named("p5", "was voided after its window closed"));
     }
 
     #[test]
-    fn a_policy_that_is_skipped_set_before_its_forerunner_or_rewritten_is_named() {
+    fn skipped_reordered_or_rewritten_policy_is_detected() {
         let policy = |version, log_index| {
             let terms = PolicyTerms::new(version, 50, 1_000).expect("valid");
             Policy { terms, set: Place { log_index, offset: 0 }, set_at: crate::domain::LedgerTime(3_000) }
@@ -163,25 +168,25 @@ mod tests {
     }
 
     #[test]
-    fn a_refund_that_is_missing_or_stands_alone_is_named() {
+    fn missing_or_orphaned_refund_is_detected() {
         let clean = clean();
         let without = |id: &str| {
             let is_it = |change: &Change| matches!(change, Change::Refund(refund) if refund.payment == payment(id));
             clean.clone().into_changes().into_iter().filter(|change| !is_it(change)).collect::<MemoryLedger>()
         };
         let found = issued_or_refunded_never_both(&without("p4"));
-        assert_eq!(found, named("p4", "issued nothing, and nothing is owed back"));
+        assert_eq!(found, named("p4", "issued nothing, but has no refund"));
         let found = issued_or_refunded_never_both(&without("p5"));
-        assert_eq!(found, named("p5", "was applied, its order is voided, and nothing is owed back"));
+        assert_eq!(found, named("p5", "was applied and its order is voided, but it has no refund"));
         let found = damaged("p4", |refund| {
             refund.payment = payment("p9");
             refund.due = Place { log_index: 99, offset: 0 };
         });
-        assert_eq!(found, named("p9", "has a refund and was never recorded"));
+        assert_eq!(found, named("p9", "has a refund but was never recorded"));
     }
 
     #[test]
-    fn a_refund_changes_once_when_it_is_settled() {
+    fn refund_changes_only_when_settled() {
         let ledger = clean();
         let settled = ledger.peek_refund(&payment("p3")).expect("in the fixture");
         let due = &Refund { settled: None, ..settled.clone() };
@@ -192,7 +197,7 @@ mod tests {
         }
         let changed = |changed| Err(Violation::RefundChanged { payment: payment("p3"), changed });
         assert_eq!(refund_only_settled(Some(due), None), changed("vanished"));
-        assert_eq!(refund_only_settled(Some(settled), Some(due)), changed("was settled, and changed again"));
+        assert_eq!(refund_only_settled(Some(settled), Some(due)), changed("changed after it was settled"));
         let rewritten = Refund { amount: Rupiah::from_idr(1), ..due.clone() };
         assert_eq!(refund_only_settled(Some(due), Some(&rewritten)), changed("was rewritten"));
     }

@@ -1,10 +1,11 @@
-//! A serial number belongs to at most one order, for ever, and comes from the run that its series opened.
+//! Serial number invariants: a number only ever belongs to one order, and lies within the range of
+//! its series.
 
 use super::Violation;
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{OrderId, SeriesCode};
 
-/// Names the first stamp of each range that begins within an earlier one.
+/// Reports the first stamp of each range that starts inside an earlier range.
 #[must_use]
 pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
     let mut issued: Vec<_> = ledger.all_orders().filter_map(|order| order.serials().map(|range| (range, order.id))).collect();
@@ -58,19 +59,19 @@ mod tests {
     }
 
     #[test]
-    fn neighbouring_ranges_share_no_serial() {
+    fn adjacent_ranges_do_not_overlap() {
         assert_eq!(no_serial_twice(&clean()), []);
         assert_eq!(serials_within_their_series(&clean()), []);
     }
 
     #[test]
-    fn ranges_that_share_one_serial_are_named() {
+    fn overlapping_ranges_are_detected() {
         let duplicate = Violation::DuplicateSerial { series: series(), number: 102, first: ISSUED, second: ALSO_ISSUED };
         assert_eq!(no_serial_twice(&with_first(102)), [duplicate]);
     }
 
     #[test]
-    fn an_overlap_with_a_range_that_is_no_neighbour_is_named() {
+    fn overlap_with_non_adjacent_range_is_detected() {
         // In the order of their first stamps: 100..110, 103..106, 106..109, 107..110. The first shares with each of the others.
         let mut ledger = with_first(103);
         ledger.damage_order(ISSUED, |order| order.quantity = Quantity::new(10).expect("valid"));
@@ -85,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn serials_before_and_after_the_issued_run_are_named() {
+    fn serials_outside_issued_range_are_detected() {
         for first in [99, 107] {
             let outside = Violation::SerialOutsideRange { order: ALSO_ISSUED };
             assert_eq!(serials_within_their_series(&with_first(first)), [outside]);

@@ -1,4 +1,5 @@
-//! A stamp is on one document at most, for ever; it is one of its order's; and the order's count says how many are.
+//! Stamping invariants: a stamp is only ever on one document, it belongs to the order that used it,
+//! and the order's count of used stamps is correct.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ pub fn a_document_has_one_stamp(ledger: &MemoryLedger) -> Vec<Violation> {
     for stamping in ledger.all_stampings() {
         *counted.entry(stamping.order).or_default() += 1;
         if used.insert((stamping.series, stamping.number), stamping).is_some() {
-            found.push(misplaced(stamping, "is on another document too"));
+            found.push(misplaced(stamping, "is also on another document"));
         }
         let order = ledger.peek_order(stamping.order);
         let is_its_own = |order: &crate::domain::Order| {
@@ -31,7 +32,7 @@ pub fn a_document_has_one_stamp(ledger: &MemoryLedger) -> Vec<Violation> {
             order.series == stamping.series && used.contains(&stamping.number.get())
         };
         if !order.is_some_and(is_its_own) {
-            found.push(misplaced(stamping, "is none of the order's used stamps"));
+            found.push(misplaced(stamping, "is not one of the order's used stamps"));
         }
     }
     for order in ledger.all_orders() {
@@ -44,7 +45,7 @@ pub fn a_document_has_one_stamp(ledger: &MemoryLedger) -> Vec<Violation> {
     found
 }
 
-/// Judges one stamping between two states of the ledger, however far apart.
+/// Checks one stamping between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// It vanished or was rewritten.
@@ -76,21 +77,21 @@ mod tests {
     }
 
     #[test]
-    fn stamps_of_a_clean_ledger_are_on_one_document_each() {
+    fn clean_ledger_has_one_document_per_stamp() {
         assert_eq!(a_document_has_one_stamp(&clean()), []);
     }
 
     #[test]
-    fn a_stamp_on_two_documents_is_named() {
+    fn stamp_on_two_documents_is_detected() {
         let document = DocumentDigest::from_bytes([9; 32]);
-        let twice = Violation::StampMisplaced { order: ALSO_ISSUED, document, conflict: "is on another document too" };
+        let twice = Violation::StampMisplaced { order: ALSO_ISSUED, document, conflict: "is also on another document" };
         let count = Violation::StockUnaccounted { series: series(), what: "stamped", kept: 1, counted: 2 };
         assert_eq!(with(Stamping { document, ..stamping() }), [twice, count]);
     }
 
     #[test]
-    fn a_stamp_that_is_not_the_orders_or_beyond_its_used_ones_is_named() {
-        let conflict = "is none of the order's used stamps";
+    fn foreign_or_unused_stamp_is_detected() {
+        let conflict = "is not one of the order's used stamps";
         let beyond = StampNumber::new(stamping().number.get() + 1).expect("valid");
         let found = with(Stamping { number: beyond, ..stamping() });
         assert_eq!(found, [Violation::StampMisplaced { order: ALSO_ISSUED, document: DOCUMENT, conflict }]);
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stamping_that_vanishes_or_is_rewritten_is_named() {
+    fn lost_or_rewritten_stamping_is_detected() {
         let (there, other) = (stamping(), Stamping { number: StampNumber::new(1).expect("valid"), ..stamping() });
         for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
             assert_eq!(stamping_never_changed(before, after), Ok(()));

@@ -1,4 +1,5 @@
-//! capacity = issued + voided + reserved + free: what a series says of itself is what its orders say.
+//! Stock invariant: capacity = issued + voided + reserved + free, and the counters of a series
+//! match its orders.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,7 @@ pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
         compare("issued", series.issued, issued);
         compare("voided", series.voided, voided);
         compare("reserved", series.reserved, reserved);
-        // More promised than there is: stamps are missing from the stock.
+        // The orders must not take more stamps than the series has.
         compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved));
     }
     // Orders of series that do not exist.
@@ -60,27 +61,27 @@ mod tests {
     }
 
     #[test]
-    fn the_counters_of_a_series_are_its_orders() {
+    fn series_counters_match_orders() {
         assert_eq!(stock_adds_up(&clean()), []);
     }
 
     #[test]
-    fn a_forgotten_issue_is_named() {
+    fn lost_issue_is_detected() {
         assert_eq!(damaged(|series| series.issued = 3), [unaccounted("issued", 3, 6)]);
     }
 
     #[test]
-    fn a_leaked_reservation_is_named() {
+    fn leaked_reservation_is_detected() {
         assert_eq!(damaged(|series| series.reserved = 4), [unaccounted("reserved", 4, 3)]);
     }
 
     #[test]
-    fn a_void_whose_stamps_are_sold_again_is_named() {
+    fn resale_of_voided_stamps_is_detected() {
         assert_eq!(damaged(|series| series.voided = 0), [unaccounted("voided", 0, 3)]);
     }
 
     #[test]
-    fn more_promises_than_stamps_are_named() {
+    fn oversold_series_is_detected() {
         assert_eq!(damaged(|series| series.capacity = 11), [unaccounted("capacity", 11, 12)]);
     }
 }

@@ -1,5 +1,5 @@
-//! What the sums that the ledger keeps show by themselves, without its records: cheap enough to be asked of a node that runs, again
-//! and again. The other predicates need every record.
+//! Consistency checks on the stored totals alone. They read no orders or payments, so they are
+//! cheap enough to run repeatedly on a live node. The other predicates need every record.
 
 use crate::domain::series::Series;
 use crate::domain::totals::Totals;
@@ -11,7 +11,7 @@ pub enum Contradiction {
     Money,
     /// Every payment that was applied issued one order, and no other did.
     IssuedWithoutPayment,
-    /// Stamps of the series are those of the orders, and no series gave out or promised more than it has.
+    /// The stamp counts of the series match the totals, and no series exceeds its capacity.
     Stock,
 }
 
@@ -33,7 +33,7 @@ impl Contradiction {
                 let received = totals.received.as_idr();
                 let parts = [totals.issued_value(), totals.held, totals.refund_due(), totals.refunded];
                 let sum: u128 = parts.iter().map(|part| u128::from(part.as_idr())).sum();
-                // A sum without room for more stays at its highest value: it says nothing any more.
+                // A saturated sum can no longer be compared.
                 received != u64::MAX && sum != u128::from(received)
             }
             Self::IssuedWithoutPayment => totals.payments.applied != totals.orders_issued + totals.orders_voided,
@@ -51,7 +51,7 @@ impl Contradiction {
     }
 }
 
-/// `series`: all of them, as of the same state as `totals`.
+/// `series` must be all series, from the same state as `totals`.
 #[must_use]
 pub fn contradictions(totals: &Totals, series: &[Series]) -> Vec<Contradiction> {
     Contradiction::ALL.into_iter().filter(|one| one.is_in(totals, series)).collect()
@@ -71,14 +71,14 @@ mod tests {
     }
 
     #[test]
-    fn the_sums_of_a_clean_ledger_agree() {
+    fn clean_ledger_totals_agree() {
         let (totals, series) = kept();
         assert_eq!(contradictions(&totals, &series), []);
         assert_eq!(contradictions(&Totals::default(), &[]), []);
     }
 
     #[test]
-    fn money_that_is_nowhere_is_found_unless_it_was_too_much_to_count() {
+    fn unaccounted_money_is_detected_unless_saturated() {
         let (mut totals, series) = kept();
         totals.received = totals.received.plus(Rupiah::from_idr(1));
         assert_eq!(contradictions(&totals, &series), [Contradiction::Money]);
@@ -87,14 +87,14 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_that_issued_nothing_is_found() {
+    fn applied_payment_without_order_is_detected() {
         let (mut totals, series) = kept();
         totals.payments.applied += 1;
         assert_eq!(contradictions(&totals, &series), [Contradiction::IssuedWithoutPayment]);
     }
 
     #[test]
-    fn stamps_that_no_order_has_and_stamps_that_no_series_has_are_found() {
+    fn stock_mismatch_is_detected() {
         let (totals, series) = kept();
         let mut more = series.clone();
         more[0].issued += 1;

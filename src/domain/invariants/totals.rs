@@ -1,5 +1,6 @@
-//! The totals are the sums of the records, and the ledger's clock is not behind any of them. A sum of money stays at the highest
-//! value that its field has room for ([`Rupiah`](crate::domain::Rupiah)); what is counted here has no such bound.
+//! Totals invariant: the stored totals equal the sums of the records, and no record is later than
+//! the ledger time. Stored sums of money saturate ([`Rupiah`](crate::domain::Rupiah)), while the
+//! sums computed here do not.
 
 use super::Violation;
 use crate::domain::ledger::{LedgerView, MemoryLedger};
@@ -45,7 +46,7 @@ pub fn totals_are_the_sums(ledger: &MemoryLedger) -> Vec<Violation> {
     wrong.map(|(field, kept, counted)| Violation::TotalsWrong { field, kept: kept.into(), counted }).collect()
 }
 
-/// What the records sum up to.
+/// The sums computed from the records.
 #[derive(Default)]
 struct Counted {
     /// By state: awaiting, issued, cancelled, expired, voided.
@@ -151,12 +152,12 @@ mod tests {
     }
 
     #[test]
-    fn totals_of_a_clean_ledger_are_its_sums() {
+    fn clean_ledger_totals_match_records() {
         assert_eq!(totals_are_the_sums(&clean()), []);
     }
 
     #[test]
-    fn a_count_and_a_sum_that_drifted_are_named() {
+    fn drifted_count_and_sum_are_detected() {
         let found = damaged(|totals| {
             totals.orders_expired = 0;
             totals.due_ever = Rupiah::from_idr(1);
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_later_than_the_ledgers_clock_is_named() {
+    fn record_later_than_ledger_time_is_detected() {
         let found = damaged(|totals| totals.ledger_time = LedgerTime(2_599));
         assert_eq!(found, [Violation::TotalsWrong { field: "ledger_time", kept: 2_599, counted: 2_600 }]);
     }

@@ -1,27 +1,28 @@
-//! `AwaitingPayment → Issued | Cancelled | Expired`, `Expired → Issued`, `Issued → Voided`; what was ordered and what was issued never
-//! change, no stamp that is used becomes unused, no order vanishes.
+//! Order state machine invariant. The valid transitions are `AwaitingPayment → Issued | Cancelled |
+//! Expired`, `Expired → Issued` and `Issued → Voided`. An order's terms and issued stamps never
+//! change, a used stamp never becomes unused, and no order disappears.
 
 use super::Violation;
 use crate::domain::order::{Order, OrderState};
 
-/// Judges one order between two states of the ledger, however far apart.
+/// Checks one order between two states of the ledger, however far apart.
 ///
 /// # Errors
-/// The order went another way.
+/// The order made an invalid transition.
 pub fn order_moved_along_arrows(before: Option<&Order>, after: Option<&Order>) -> Result<(), Violation> {
     let strayed = match (before, after) {
         (None, None) => return Ok(()),
         (None, Some(after)) if after.is_awaiting_payment() => return Ok(()),
-        (None, Some(after)) => (after.id, "was not placed to wait for its payment"),
+        (None, Some(after)) => (after.id, "did not start out awaiting payment"),
         (Some(before), None) => (before.id, "vanished"),
         (Some(before), Some(after)) if !same_body(before, after) => (before.id, "was rewritten"),
         (Some(before), Some(after)) if before.state == after.state || leads_to(&before.state, &after.state) => return Ok(()),
-        (Some(before), Some(_)) => (before.id, "moved where no arrow leads"),
+        (Some(before), Some(_)) => (before.id, "made an invalid state transition"),
     };
     Err(Violation::OrderStrayed { order: strayed.0, strayed: strayed.1 })
 }
 
-/// Along one arrow or several.
+/// Returns whether one or more transitions lead from `before` to `after`.
 fn leads_to(before: &OrderState, after: &OrderState) -> bool {
     use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
     match (before, after) {
@@ -47,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn only_along_drawn_arrows_a_state_is_reached() {
+    fn only_valid_transitions_pass() {
         let ledger = clean();
         let body = ledger.peek_order(AWAITING).expect("in the fixture");
         let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();
@@ -61,7 +62,7 @@ mod tests {
             OrderState::Voided { issue: issue.clone(), place, at },
             OrderState::Issued { issue, stamped: 1 },
         ];
-        // Rows: from; columns: to, by any number of arrows; in the order of `states`. A state may stay.
+        // Rows: from; columns: to, by any number of transitions; in the order of `states`. A state may stay.
         let drawn = [
             [1, 1, 1, 1, 1, 1],
             [0, 1, 0, 0, 1, 1],
@@ -80,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_that_vanishes_is_born_issued_or_is_rewritten_has_strayed() {
+    fn lost_rewritten_or_initially_issued_order_is_detected() {
         let ledger = clean();
         let (awaiting, issued) = (ledger.peek_order(AWAITING), ledger.peek_order(ISSUED));
         assert!(!strayed(None, awaiting) && !strayed(None, None));

@@ -1,4 +1,4 @@
-//! A whole ledger in memory: for tests, the simulation and the invariants, which look at every record.
+//! In-memory ledger, for tests, the simulation and the invariants, which read every record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -64,7 +64,8 @@ impl MemoryLedger {
         if waits {
             self.expiry.insert((order.expires_at, order.id));
         }
-        // The only index entry that an arrow takes away: nothing leads back to waiting, and issued is for ever.
+        // This is the only index entry that a transition removes: no order returns to awaiting
+        // payment, and an issue is permanent.
         if let Some(before) = self.orders.insert(order.id, order)
             && before.is_awaiting_payment()
             && !waits

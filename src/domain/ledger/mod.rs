@@ -1,8 +1,9 @@
-//! What the rules may look up, and two ways to hold it: [`MemoryLedger`], whole in memory, and [`Overlay`], the changes of a
-//! batch over another view, so that commands of one batch see each other.
+//! Read interface of the ledger ([`LedgerView`]) and two implementations. [`MemoryLedger`] is
+//! entirely in memory. [`Overlay`] layers a batch's changes over another view, so that the commands
+//! of a batch see each other's effects.
 //!
-//! Storage brings a third, on disk. What it must keep to is written at [`LedgerView`]; the parity test compares it with
-//! [`MemoryLedger`].
+//! Storage provides a third, on disk. [`LedgerView`] documents the contract, and a parity test
+//! compares that implementation with [`MemoryLedger`].
 
 mod memory;
 mod overlay;
@@ -28,7 +29,7 @@ pub trait LedgerView {
     fn first_series(&self) -> Result<Option<Series>, Self::Error>;
     fn order(&self, id: OrderId) -> Result<Option<Order>, Self::Error>;
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, Self::Error>;
-    /// What is or was owed back for a payment.
+    /// The refund of a payment, whether due or settled.
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, Self::Error>;
     /// The stamp of an order on a document.
     fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, Self::Error>;

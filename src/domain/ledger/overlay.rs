@@ -1,7 +1,9 @@
-//! The changes of entries that are not written yet, over another view: commands of one batch see each other.
+//! Overlay of unwritten changes on another view, so that the commands of a batch see each other's
+//! effects.
 //!
-//! It reads a record from its base once, and remembers what each record was before the edits that were last taken: the state
-//! digest needs both values of each record that an entry changed.
+//! It reads each record from the base once. It also keeps the value that each record had when edits
+//! were last taken, because the state digest needs the old and the new value of every record that
+//! an entry changes.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,7 +31,7 @@ pub struct Overlay<'a, V> {
     totals: RefCell<Table<(), Totals>>,
 }
 
-/// What became of one record.
+/// The old and the new value of one record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Edit {
     /// None if the record is new.
@@ -213,7 +215,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
         Ok(totals.unwrap_or_default())
     }
 
-    /// Looks at every order of the batch: `ExpireOrders` comes twice a second, other commands do not ask.
+    /// Scans every order in the batch. Only `ExpireOrders` calls this, twice a second.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, V::Error> {
         let orders = self.orders.borrow();
         // An order's expiry never changes: only orders that expire by `until` can be listed.
@@ -227,7 +229,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
         Ok(expiring)
     }
 
-    /// Looks at every order of the batch: no command asks.
+    /// Scans every order in the batch. No command calls this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
         let orders = self.orders.borrow();
         let holds = |order: &&Order| order.serials().is_some_and(|serials| serials.contains(series, number));
@@ -237,7 +239,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
         }
     }
 
-    /// Looks at every stamping of the batch: no command asks.
+    /// Scans every stamping in the batch. No command calls this.
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, V::Error> {
         let stampings = self.stampings.borrow();
         match stampings.differing().find(|stamping| (stamping.series, stamping.number) == (series, number)) {
@@ -246,7 +248,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
         }
     }
 
-    /// Looks at every refund of the batch: no command asks.
+    /// Scans every refund in the batch. No command calls this.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, V::Error> {
         let refunds = self.refunds.borrow();
         let changed: Vec<_> = refunds.differing().filter(|refund| Some(refund.due) > after).collect();

@@ -1,14 +1,15 @@
-//! The audit record: what every log entry came to, one record for each index from 0 on, kept as long as the ledger.
+//! Audit trail: one hash-chained record per log entry, from index 0, kept as long as the ledger.
 //!
-//! The Raft log forgets what a snapshot covers, and the ledger keeps the last state of each order; the audit record keeps every
-//! command with its outcome, refusals and replays included. It is part of the ledger: written in the same batch as the changes,
-//! and in every snapshot.
+//! The Raft log is purged once a snapshot covers it, and the ledger keeps only the latest state of
+//! each order. The audit trail keeps every command with its outcome, including refusals and
+//! replays. It is part of the ledger: a record is written in the same batch as the entry's changes,
+//! and every snapshot contains all records.
 //!
-//! Each record holds the name of the one before it, and its own name is the BLAKE3 of its bytes. So the newest name (the *head*)
-//! stands for the whole history: nobody can change, drop or add a record without another head. The state digest covers the
-//! head, so replicas that disagree about the past disagree in their digests, and `audit_head` of an earlier day, noted
-//! somewhere else, is enough to convict a history that was rewritten since. What a chain cannot tell is whether its owner made
-//! all of it anew and nobody noted a head.
+//! Each record contains the BLAKE3 hash of the previous one. The newest hash (the *head*) therefore
+//! commits to the whole history: changing, removing or inserting a record changes the head. The
+//! state digest covers the head, so replicas with different histories have different digests. An
+//! `audit_head` saved elsewhere on an earlier day proves any later rewrite. Without a saved head,
+//! the chain cannot show that its owner rebuilt all of it.
 
 mod replay;
 
@@ -18,51 +19,53 @@ pub use replay::{Replay, ReplayError};
 use super::codec::{corrupt, decode_audit_link, decode_audit_record};
 use super::{LogPosition, StorageError};
 
-/// Follows the records, one after the other, and stops at the first that does not belong where it stands.
+/// Verifies the hash chain record by record, and stops at the first record that breaks it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Chain {
-    /// None: the first record may be any.
+    /// `None` accepts any record as the first.
     next_index: Option<u64>,
     head: AuditName,
-    /// Of the newest record: a later leader's is never lower.
+    /// The term of the newest record. Terms never decrease along the chain.
     term: u64,
 }
 
 impl Chain {
-    /// From the first record there ever was.
+    /// Starts at the record of index 0.
     #[must_use]
     pub const fn from_genesis() -> Self {
         Self { next_index: Some(0), head: AuditName::GENESIS, term: 0 }
     }
 
-    /// Begins behind the record at `position` with the name `head`.
+    /// Starts after the record at `position`, whose hash is `head`.
     #[must_use]
     pub const fn behind(position: LogPosition, head: AuditName) -> Self {
-        // No log comes to the last of all numbers: what claims to is found to follow nothing.
+        // No real log reaches `u64::MAX`. A record that claims to follow it fails the link check.
         Self { next_index: Some(position.index.saturating_add(1)), head, term: position.term }
     }
 
-    /// Begins with whatever record comes first: what it calls the one before it is taken on trust.
+    /// Starts at any record, and trusts the previous hash that it contains.
     #[must_use]
     pub const fn from_anywhere() -> Self {
         Self { next_index: None, head: AuditName::GENESIS, term: 0 }
     }
 
-    /// The name of the newest record.
+    /// The hash of the newest record.
     #[must_use]
     pub const fn head(&self) -> AuditName {
         self.head
     }
 
+    /// Decodes the next record and verifies its link.
+    ///
     /// # Errors
-    /// [`StorageError::Corrupt`]: `bytes` are no audit record, or not the one that follows.
+    /// [`StorageError::Corrupt`] if `bytes` are not an audit record, or not the next one.
     pub fn follow(&mut self, bytes: &[u8]) -> Result<AuditRecord, StorageError> {
         let record = decode_audit_record(bytes)?;
         self.link(record.position, record.previous, bytes)?;
         Ok(record)
     }
 
-    /// The same, for whoever wants to know nothing else of it: the rest of a record is vouched for by its name.
+    /// Like [`Self::follow`], but decodes only the link. The record's hash covers the rest.
     ///
     /// # Errors
     /// As [`Self::follow`].
@@ -76,15 +79,18 @@ impl Chain {
         let what = || format!("audit record {}", position.index);
         if let Some(expected) = self.next_index {
             if position.index != expected {
-                return Err(corrupt(&what(), format_args!("stands where {expected} is due")));
+                return Err(corrupt(&what(), format_args!("expected record {expected} at this position")));
             }
             if previous != self.head {
-                let cause = format_args!("follows a record named {previous}, but {} comes before it", self.head);
+                let cause = format_args!("links to hash {previous}, but the previous record has hash {}", self.head);
                 return Err(corrupt(&what(), cause));
             }
         }
         if position.term < self.term {
-            return Err(corrupt(&what(), format_args!("is of term {}, behind one of {}", position.term, self.term)));
+            return Err(corrupt(
+                &what(),
+                format_args!("has term {}, but the previous record has term {}", position.term, self.term),
+            ));
         }
         *self = Self::behind(position, AuditName::of(bytes));
         Ok(())
@@ -116,7 +122,7 @@ mod tests {
         let mut unread = chain;
         for record in records {
             let (read, passed) = (chain.follow(record), unread.follow_unread(record));
-            // What is only damaged inside is found by whoever reads it, and by the next link.
+            // Corruption inside a record is detected by decoding it, or by the next link.
             assert!(read.is_err() || passed.is_ok(), "{passed:?}");
             read?;
         }
@@ -125,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_ends_with_the_name_of_its_last_record() {
+    fn head_is_hash_of_last_record() {
         let [first, second, third] = &three();
         let head = AuditName::of(third);
         assert_eq!(follow(Chain::from_genesis(), &[first, second, third]), Ok(head));
@@ -134,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_is_missing_moved_or_changed_breaks_the_chain() {
+    fn missing_moved_or_changed_record_breaks_chain() {
         let [first, second, third] = &three();
         assert!(follow(Chain::from_genesis(), &[second]).is_err());
         assert!(follow(Chain::from_genesis(), &[first, third]).is_err());
@@ -145,7 +151,10 @@ mod tests {
         assert!(follow(Chain::behind(at(0), AuditName([7; 32])), &[second]).is_err());
         let earlier_term = Chain::behind(LogPosition { term: 2, index: 0 }, AuditName::of(first));
         assert!(follow(earlier_term, &[second]).is_err());
-        assert!(follow(Chain::from_anywhere(), &[&blank(u64::MAX, AuditName::GENESIS)]).is_ok(), "no number is too large");
+        assert!(
+            follow(Chain::from_anywhere(), &[&blank(u64::MAX, AuditName::GENESIS)]).is_ok(),
+            "the highest index must not overflow"
+        );
         let mut flipped = second.clone();
         *flipped.last_mut().unwrap() ^= 1;
         assert!(follow(Chain::from_genesis(), &[first, &flipped, third]).is_err());

@@ -1,5 +1,5 @@
-//! Whether a history is one that the rules allow: every entry is applied again to a ledger in memory, and must leave the very
-//! bytes that were recorded.
+//! Replay of the audit trail. Every entry is applied again to an in-memory ledger and must produce
+//! exactly the recorded bytes, which shows that the history obeys the ledger's rules.
 
 use std::convert::Infallible;
 
@@ -13,13 +13,13 @@ pub enum ReplayError {
     /// The chain is broken.
     #[error(transparent)]
     Damaged(#[from] StorageError),
-    #[error("command {place}: recorded was {recorded}, the rules say {ruled}")]
+    #[error("command {place}: recorded as {recorded}, but the replay gives {ruled}")]
     Differs { place: Place, recorded: String, ruled: String },
-    #[error("entry {index}: the recorded {what} is not what the rules make of it")]
+    #[error("entry {index}: the recorded {what} differs from the replay")]
     EntryDiffers { index: u64, what: &'static str },
 }
 
-/// A ledger that grows with the records that are fed to it, from the first one on.
+/// An in-memory ledger that is rebuilt from audit records, starting at index 0.
 #[derive(Debug, Default)]
 pub struct Replay {
     meta: LedgerMeta,
@@ -27,7 +27,7 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Where it has got to: position, state digest, head.
+    /// The position, state digest and audit head reached so far.
     #[must_use]
     pub fn meta(&self) -> &LedgerMeta {
         &self.meta
@@ -38,10 +38,11 @@ impl Replay {
         &self.ledger
     }
 
-    /// Takes the next record: the bytes that its name is made of.
+    /// Applies the next record, given as its stored bytes.
     ///
     /// # Errors
-    /// It does not follow, or the rules make something else of its commands. The replay is then good for nothing.
+    /// The record breaks the chain, or replaying its commands gives a different result. The caller
+    /// must then discard the replay.
     pub fn feed(&mut self, bytes: &[u8]) -> Result<AuditRecord, ReplayError> {
         let mut chain = match self.meta.applied {
             None => Chain::from_genesis(),
@@ -57,7 +58,7 @@ impl Replay {
         Ok(record)
     }
 
-    /// What the rules leave of the record's entry, as bytes.
+    /// Applies the record's entry and returns the audit record that results.
     fn apply(&mut self, meta: &mut LedgerMeta, record: &AuditRecord) -> Result<Vec<u8>, Infallible> {
         let applied = apply_entry(&mut Overlay::new(&self.ledger), meta, &entry_of(record))?;
         applied.edits.into_iter().for_each(|edit| self.ledger.absorb(edit.after));
@@ -80,7 +81,7 @@ impl Replay {
         ReplayError::EntryDiffers { index, what }
     }
 
-    /// Every invariant over the ledger as it is now; empty if all hold.
+    /// Checks every invariant on the current ledger. Empty if all hold.
     #[must_use]
     pub fn violations(&self) -> Vec<Violation> {
         invariants::violations(&self.ledger)
@@ -88,8 +89,8 @@ impl Replay {
 }
 
 fn outcome(audited: &AuditedCommand) -> String {
-    let replayed = if audited.reply.replayed { ", again" } else { "" };
-    format!("{:?} of {}{replayed}, {} expired", audited.reply.outcome, audited.reply.place, audited.expired.len())
+    let replayed = if audited.reply.replayed { ", replayed" } else { "" };
+    format!("{:?} at {}{replayed}, {} expired", audited.reply.outcome, audited.reply.place, audited.expired.len())
 }
 
 fn entry_of(record: &AuditRecord) -> CommittedEntry {

@@ -1,4 +1,4 @@
-//! Audit records: the bytes that the chain of names is made of.
+//! Encoding of audit records. The hash chain is computed over these bytes.
 
 use prost::Message;
 
@@ -13,10 +13,11 @@ use crate::storage::{CommandBatch, LogPosition, StorageError};
 
 const WHAT: &str = "audit record";
 
-/// The body of a record that is written, lent by those who have its parts.
+/// A borrowed form of [`AuditBody`], for encoding without copies.
 pub(in crate::storage) enum Audited<'a> {
     Blank,
-    /// The commands' bytes as they are; of an `ExpireOrders` its offset and what it expired.
+    /// The batch's bytes are stored unchanged. `expired` has the offset of each `ExpireOrders` and
+    /// the orders that it expired.
     Commands {
         batch: &'a CommandBatch,
         replies: Vec<&'a Reply>,
@@ -70,7 +71,7 @@ pub fn encode_audit_record(record: &AuditRecord) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_audit_record(bytes: &[u8]) -> Result<AuditRecord, StorageError> {
     let record: proto::AuditRecord = message(WHAT, bytes)?;
     let body = match present(WHAT, "body", record.body)? {
@@ -86,7 +87,7 @@ pub fn decode_audit_record(bytes: &[u8]) -> Result<AuditRecord, StorageError> {
     })
 }
 
-/// Position and previous name of a record whose rest is not looked at.
+/// Decodes only the position and the previous hash of a record.
 ///
 /// # Errors
 /// As [`decode_audit_record`].
@@ -99,7 +100,8 @@ fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {
     proto::Expired { offset, order_ids: orders.iter().map(|id| order_id_bytes(*id)).collect() }
 }
 
-/// Each command has one reply, and what expired belongs to one of them.
+/// Checks that every command has one reply, and that every list of expired orders refers to a
+/// command.
 fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, StorageError> {
     let batch = CommandBatch::decode(audited.batch)?;
     let (asked, answered) = (batch.commands.len(), audited.replies.len());
@@ -119,7 +121,7 @@ fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, Storag
     }
     let cluster = audited.cluster.map(outcome_from_proto).transpose()?;
     if batch.cluster.is_some() != cluster.is_some() {
-        return Err(corrupt(WHAT, "has a command of the cluster without its outcome, or an outcome without a command"));
+        return Err(corrupt(WHAT, "has a cluster command without an outcome, or an outcome without a command"));
     }
     Ok(AuditBody::Commands { batch, commands, cluster })
 }

@@ -1,11 +1,11 @@
-//! Commands and outcomes of the cluster itself, and what it keeps of them.
+//! Encoding of cluster commands, their outcomes and the cluster state.
 
 use super::{corrupt, fixed, present};
 use crate::domain::LedgerTime;
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::cluster_command::Command as Kind;
-use crate::proto::storage::cluster_outcome::Outcome as Told;
+use crate::proto::storage::cluster_outcome::Outcome as OutcomeKind;
 use crate::storage::StorageError;
 use crate::storage::cluster::{Admitted, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token};
 
@@ -52,26 +52,28 @@ pub(super) fn command_from_proto(command: proto::ClusterCommand) -> Result<Clust
 }
 
 pub(super) fn outcome_to_proto(outcome: ClusterOutcome) -> proto::ClusterOutcome {
-    let told = match outcome {
-        ClusterOutcome::TokenIssued { expires_at } => Told::TokenIssued(proto::TokenIssued { expires_at_ms: expires_at.0 }),
-        ClusterOutcome::NodeAdmitted { node_id } => Told::NodeAdmitted(proto::NodeAdmitted { node_id }),
-        ClusterOutcome::Refused(refusal) => Told::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() }),
+    let kind = match outcome {
+        ClusterOutcome::TokenIssued { expires_at } => {
+            OutcomeKind::TokenIssued(proto::TokenIssued { expires_at_ms: expires_at.0 })
+        }
+        ClusterOutcome::NodeAdmitted { node_id } => OutcomeKind::NodeAdmitted(proto::NodeAdmitted { node_id }),
+        ClusterOutcome::Refused(refusal) => OutcomeKind::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() }),
     };
-    proto::ClusterOutcome { outcome: Some(told) }
+    proto::ClusterOutcome { outcome: Some(kind) }
 }
 
 pub(super) fn outcome_from_proto(outcome: proto::ClusterOutcome) -> Result<ClusterOutcome, StorageError> {
     Ok(match present(OUTCOME, "outcome", outcome.outcome)? {
-        Told::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
-        Told::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
-        Told::Refused(refused) => {
+        OutcomeKind::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
+        OutcomeKind::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
+        OutcomeKind::Refused(refused) => {
             let known = ClusterRefusal::ALL.into_iter().find(|refusal| refusal.name() == refused.reason);
             ClusterOutcome::Refused(known.ok_or_else(|| corrupt(OUTCOME, format_args!("reason is {:?}", refused.reason)))?)
         }
     })
 }
 
-/// Nothing of a cluster that never changed: its meta is the same as in format 3.
+/// Returns `None` for a cluster that never changed, so that its metadata is encoded as in format 3.
 pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterRecord> {
     (*state != ClusterState::default()).then(|| proto::ClusterRecord {
         next_node_id: state.next_node_id,

@@ -1,4 +1,4 @@
-//! Commands, as they stand in log entries and in proposals between peers.
+//! Encoding of commands, for log entries and for proposals forwarded between peers.
 
 use super::{checked, corrupt, document, document_bytes, fixed, order_id, order_id_bytes, payment_name, present};
 use crate::domain::series::SeriesTerms;
@@ -54,7 +54,7 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field that breaks a limit of the domain's.
+/// [`StorageError::Corrupt`] names the field that violates a limit of the domain.
 pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
     match present("command", "kind", command.command.as_ref())? {
         Kind::OpenSeries(command) => series_terms("OpenSeries command", command).map(Command::OpenSeries),

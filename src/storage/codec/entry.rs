@@ -1,5 +1,5 @@
-//! Log entries: a position and a body. The commands of an entry stand in it as bytes of their own, so that the log and the
-//! peers pass them on without looking inside.
+//! Encoding of log entries. An entry embeds its commands as opaque bytes, so the log and the peers
+//! pass them on without decoding them.
 
 use bytes::Bytes;
 use prost::Message;
@@ -13,7 +13,7 @@ use crate::proto::storage::log_entry::Payload;
 use crate::storage::cluster::ClusterCommand;
 use crate::storage::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError};
 
-/// What a [`CommandBatch`] is made of, as bytes.
+/// Encodes the contents of a [`CommandBatch`].
 pub(in crate::storage) fn encode_commands(
     proposed_at: LedgerTime,
     commands: &[Command],
@@ -25,17 +25,18 @@ pub(in crate::storage) fn encode_commands(
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: no batch, a command that breaks a limit, or more commands than an entry may hold.
+/// [`StorageError::Corrupt`] if the bytes are not a batch, a command violates a limit, or the batch
+/// has too many commands.
 pub(in crate::storage) fn decode_commands(
     bytes: &[u8],
 ) -> Result<(LedgerTime, Vec<Command>, Option<ClusterCommand>), StorageError> {
     let batch: proto::CommandBatch = message("command batch", bytes)?;
     if batch.commands.len() > limits::BATCH_COMMANDS_MAX {
-        let cause = format_args!("has {} commands, at most {} fit", batch.commands.len(), limits::BATCH_COMMANDS_MAX);
+        let cause = format_args!("has {} commands, the limit is {}", batch.commands.len(), limits::BATCH_COMMANDS_MAX);
         return Err(corrupt("command batch", cause));
     }
     if batch.cluster.is_some() && !batch.commands.is_empty() {
-        return Err(corrupt("command batch", "has a command of the cluster beside some of the ledger"));
+        return Err(corrupt("command batch", "has both a cluster command and ledger commands"));
     }
     let commands = batch.commands.iter().map(command_from_proto).collect::<Result<Vec<Command>, _>>()?;
     let cluster = batch.cluster.map(command_from_cluster_proto).transpose()?;
@@ -53,7 +54,7 @@ pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntr
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: a part is missing, or the commands are no command batch.
+/// [`StorageError::Corrupt`] if a field is missing or the payload is not a valid command batch.
 pub fn entry_from_proto(entry: proto::LogEntry) -> Result<CommittedEntry, StorageError> {
     let position = present("log entry", "position", entry.position)?;
     let body = match present("log entry", "payload", entry.payload)? {

@@ -1,14 +1,18 @@
-//! Between the domain's types and the messages of `proto/stampede/storage/v1`: what is on disk and in the Raft log.
+//! Conversion between domain types and the messages of `proto/stampede/storage/v1`, the format of
+//! the disk and the Raft log.
 //!
-//! Decoding is strict, because these bytes were written by [`encode_series`] and its like, and by nothing else. What they never
-//! wrote is [`StorageError::Corrupt`] and names its field; nothing is repaired. On the wire a number that is 0 and one that is
-//! missing are the same: it is refused wherever 0 is never written (amounts, quantities, capacities, limits, windows, expiry),
-//! and is 0 where it may be (the first number of a series, counts, offsets and positions, times that a clock told). A missing
-//! text, id, message or kind is always refused.
+//! Decoding is strict, because only [`encode_series`] and its siblings write these bytes. A value
+//! that they never write yields [`StorageError::Corrupt`] with the field's name, and nothing is
+//! repaired. Protobuf does not distinguish a missing number from 0. Such a number is rejected where
+//! 0 is never written (amounts, quantities, capacities, limits, windows, expiry), and read as 0
+//! where 0 is valid (the first number of a series, counts, offsets, positions, timestamps). A
+//! missing string, id, message or `oneof` is always rejected.
 //!
-//! Not here: what concerns several records (the invariants of the domain); memberships, which consensus judges; the vote and the
-//! marks of the log, which the log reads itself. Encoding has one result for one value (prost writes fields by their number), which the state digest rests on;
-//! `tests/storage/golden.rs` freezes the bytes.
+//! Encoding is deterministic, because prost writes fields in the order of their numbers. The state
+//! digest depends on this, and `tests/storage/golden.rs` freezes the bytes.
+//!
+//! Other modules validate the rest: the domain checks invariants across records, consensus checks
+//! memberships, and the log decodes its own vote and its committed and purged positions.
 
 mod audit;
 mod cluster;
@@ -41,7 +45,7 @@ use crate::domain::names::InvalidValue;
 use crate::domain::{DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode, StampNumber};
 use crate::proto::storage as proto;
 
-/// `field` of `what` cannot be what was written.
+/// Builds a [`StorageError::Corrupt`] for the record or file `what`.
 pub(crate) fn corrupt(what: &str, cause: impl Display) -> StorageError {
     StorageError::Corrupt { what: what.to_owned(), cause: cause.to_string() }
 }
@@ -50,7 +54,7 @@ fn message<M: prost::Message + Default>(what: &str, bytes: &[u8]) -> Result<M, S
     M::decode(bytes).map_err(|error| corrupt(what, error))
 }
 
-/// Names the field that a name's check refused.
+/// Adds the field's name to a validation error.
 fn checked<T>(what: &str, field: &str, value: Result<T, InvalidValue>) -> Result<T, StorageError> {
     value.map_err(|error| corrupt(what, format_args!("{field} {error}")))
 }
@@ -63,7 +67,7 @@ fn fixed<const N: usize>(what: &str, field: &str, bytes: &[u8]) -> Result<[u8; N
     bytes.try_into().map_err(|_| corrupt(what, format_args!("{field} must have {N} bytes, has {}", bytes.len())))
 }
 
-/// Of stamps that were issued: the last of them has a number too.
+/// Decodes a range of issued stamps, and checks that its last number is valid too.
 fn serial_range(what: &str, series: SeriesCode, first_number: u64, quantity: Quantity) -> Result<SerialRange, StorageError> {
     let first = checked(what, "first_number", StampNumber::new(first_number))?;
     let last = first_number + u64::from(quantity.get()) - 1;

@@ -1,4 +1,4 @@
-//! Series, orders, payments, and what the ledger knows of itself.
+//! Encoding of series, orders, payments and the ledger's metadata.
 
 use prost::Message;
 
@@ -32,7 +32,7 @@ pub fn encode_series(series: &Series) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
     let what = "series record";
     let record: proto::SeriesRecord = message(what, bytes)?;
@@ -45,7 +45,7 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         key_check: record.key_check,
     };
     let terms = series_terms(what, &terms)?;
-    // `Series::free` subtracts: a record that would make it negative was never written.
+    // `Series::free` subtracts these from the capacity. No valid record makes it underflow.
     let proto::SeriesRecord { issued, voided, reserved, capacity, .. } = record;
     if [issued, voided, reserved].iter().map(|stamps| u128::from(*stamps)).sum::<u128>() > capacity.into() {
         let cause = format_args!("{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps");
@@ -84,7 +84,7 @@ pub fn encode_order(order: &Order) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
     let what = "order record";
     let record: proto::OrderRecord = message(what, bytes)?;
@@ -113,7 +113,8 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
             OrderState::Expired { place: place(what, "expired.place", ended.place)?, at: LedgerTime(ended.at_ms) }
         }
     };
-    // Every window has at least this length; the clock of a ledger may stand at 0, and at the highest number.
+    // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
+    // the sum saturates.
     let expires_at_ms_min = record.placed_at_ms.saturating_add(limits::PAYMENT_WINDOW_MS_MIN);
     if record.expires_at_ms < expires_at_ms_min {
         let cause = format_args!("expires_at_ms must be {expires_at_ms_min} or later, is {}", record.expires_at_ms);
@@ -171,7 +172,7 @@ pub fn encode_payment(payment: &Payment) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
     let what = "payment record";
     let record: proto::PaymentRecord = message(what, bytes)?;
@@ -198,7 +199,8 @@ pub fn meta_to_proto(meta: &LedgerMeta) -> proto::LedgerMeta {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: the digest, the name of an audit record or a token has not its bytes.
+/// [`StorageError::Corrupt`] if the digest, the audit head or a field of a token has the wrong
+/// length.
 pub fn meta_from_proto(meta: proto::LedgerMeta) -> Result<LedgerMeta, StorageError> {
     let digest = StateDigest::from_bytes(fixed("ledger meta", "digest", &meta.digest)?);
     let audit_head = AuditName(fixed("ledger meta", "audit_head", &meta.audit_head)?);

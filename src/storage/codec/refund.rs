@@ -1,4 +1,4 @@
-//! Refunds, and the policies that they follow.
+//! Encoding of refunds and void policies.
 
 use prost::Message;
 
@@ -38,7 +38,7 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
     let what = "refund record";
     let record: proto::RefundRecord = message(what, bytes)?;
@@ -84,7 +84,7 @@ pub fn encode_policy(policy: &Policy) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_policy(bytes: &[u8]) -> Result<Policy, StorageError> {
     let what = "policy record";
     let record: proto::PolicyRecord = message(what, bytes)?;

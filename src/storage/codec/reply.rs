@@ -1,4 +1,4 @@
-//! The ledger's answers, as they stand in audit records and travel between peers.
+//! Encoding of the ledger's replies, for audit records and for responses between peers.
 
 use super::{checked, corrupt, place, place_to_proto, present, serial_range};
 use crate::domain::{
@@ -43,7 +43,7 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
     let place = place(WHAT, "place", reply.place)?;
     let outcome = match present(WHAT, "outcome", reply.outcome.as_ref())? {
@@ -81,7 +81,7 @@ pub(super) fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::Paym
     }
 }
 
-/// Stamps belong to an applied payment, and to no other.
+/// Only an applied payment has stamps.
 pub(super) fn payment_outcome(
     what: &str,
     outcome: i32,
@@ -144,7 +144,8 @@ mod tests {
     use super::*;
     use crate::domain::Place;
 
-    // Each variant names the one after it: a new one does not compile until it has its place here.
+    // Each function maps a variant to the next one, so a new variant does not compile until it is
+    // covered here.
 
     fn refusal_after(refusal: Option<Refusal>) -> Option<Refusal> {
         Some(match refusal {
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn every_reply_is_read_as_it_was_written() {
+    fn every_reply_round_trips() {
         let outcomes = successors(outcome_after(None), |outcome| outcome_after(Some(outcome)));
         for (outcome, offset) in outcomes.zip(0..) {
             let reply = Reply { place: Place { log_index: 9, offset }, replayed: offset % 2 == 1, outcome };
@@ -222,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_node_of_ours_writes_is_an_error() {
+    fn unknown_reason_or_field_is_rejected() {
         let refused = |reason: &str, field: &str| proto::Refused { reason: reason.to_owned(), field: field.to_owned() };
         assert!(refusal(&refused("OUT_OF_PAPER", "")).is_err());
         assert!(refusal(&refused("ORDER_ID_REUSED", "")).is_err());

@@ -1,4 +1,4 @@
-//! Stamps on documents.
+//! Encoding of stampings, which bind a stamp to a document.
 
 use prost::Message;
 
@@ -21,7 +21,7 @@ pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`] names the field.
+/// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
     let what = "stamping record";
     let record: proto::StampingRecord = message(what, bytes)?;

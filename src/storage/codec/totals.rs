@@ -1,4 +1,4 @@
-//! The sums over the whole ledger.
+//! Encoding of the ledger's running totals.
 
 use prost::Message;
 
@@ -40,15 +40,16 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
 }
 
 /// # Errors
-/// [`StorageError::Corrupt`]: not a totals record; all zero (totals are first written when there is something to count); more
-/// was taken away from a sum than it ever held.
+/// [`StorageError::Corrupt`] if the bytes are not a totals record, if all fields are zero (totals
+/// are first written when there is something to count), or if more refunds are settled than ever
+/// fell due.
 pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
     let what = "totals record";
     let record: proto::TotalsRecord = message(what, bytes)?;
     if record == proto::TotalsRecord::default() {
-        return Err(corrupt(what, "counts nothing"));
+        return Err(corrupt(what, "all fields are zero"));
     }
-    // `Totals::refunds_due` subtracts.
+    // `Totals::refunds_due` subtracts one from the other.
     if record.refunds_settled > record.refunds {
         let cause = format_args!("{} refunds settled of {}", record.refunds_settled, record.refunds);
         return Err(corrupt(what, cause));

@@ -1,12 +1,14 @@
-//! What the ledger's thread remembers of the newest records, so that the usual look-ups read nothing: is this id new (it is), and
-//! what does the order say that was placed a moment ago.
+//! Cache of the newest orders and payment ids. It serves the ledger thread's two common look-ups
+//! without a read: whether an id is new, and the state of an order that was just placed.
 //!
-//! Ids that begin with a time (UUIDv7, the ids of most gateways) are almost sorted: all records above some key are few enough to
-//! be kept, and an id above that key which is not among them is in no file either. New random ids are soon below that key, and are
-//! looked up. In `benches/apply.rs` a ledger with it applies a sixth more commands of time-ordered ids, and a twentieth fewer of
-//! random ones.
+//! Ids that start with a timestamp (UUIDv7, and the ids of most gateways) arrive almost sorted. The
+//! cache holds every record above a floor key, so an id above the floor that is not cached does not
+//! exist. Random ids soon fall below the floor and are read from the database. In
+//! `benches/apply.rs` the cache raises throughput by a sixth for time-ordered ids, and lowers it by
+//! a twentieth for random ids.
 //!
-//! Fed after each write by the one thread that writes; not part of the state.
+//! The single writer thread updates the cache after each write. It is not part of the replicated
+//! state.
 
 use std::collections::BTreeMap;
 
@@ -19,32 +21,32 @@ use crate::storage::StorageError;
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
-/// What memory says of a key.
+/// The result of a cache look-up.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Known<'a, R> {
     Record(&'a R),
-    /// There is no such record.
+    /// The record does not exist.
     Absent,
-    /// The database knows.
+    /// The cache cannot say, so the caller must read the database.
     No,
 }
 
-/// The records of one table with the highest keys.
+/// The records with the highest keys in one table.
 struct Newest<K, R> {
     records: BTreeMap<K, R>,
-    /// Every record above this key is in `records`; None: every one of the table.
+    /// Every record above this key is in `records`. `None` means that the whole table is.
     floor: Option<K>,
     records_max: usize,
 }
 
 impl<K: Ord, R> Newest<K, R> {
-    /// Of a table that has no record above `floor`.
+    /// Creates an empty cache for a table that has no record above `floor`.
     fn above(floor: Option<K>, records_max: usize) -> Self {
         Self { records: BTreeMap::new(), floor, records_max }
     }
 
     fn is_covered(&self, key: &K) -> bool {
-        // The floor itself is a record that is not kept.
+        // The floor itself is a record that is not cached.
         self.floor.as_ref().is_none_or(|floor| key > floor)
     }
 
@@ -56,7 +58,7 @@ impl<K: Ord, R> Newest<K, R> {
         }
     }
 
-    /// As it was just written.
+    /// Caches a record that was just written.
     fn put(&mut self, key: K, record: R) {
         if !self.is_covered(&key) {
             return;
@@ -70,12 +72,12 @@ impl<K: Ord, R> Newest<K, R> {
 
 pub(super) struct Recent {
     orders: Newest<OrderId, Order>,
-    /// A gateway's ids are sorted among themselves only.
+    /// One cache per gateway, because ids are ordered only within a gateway.
     payments: BTreeMap<Gateway, Newest<PaymentId, ()>>,
 }
 
 impl Recent {
-    /// Of a database that was opened: nothing yet, above what it holds.
+    /// Creates an empty cache whose floor is the highest key in `db`.
     pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
         let last = last_key(db, Table::Orders.start(), Table::Orders.end(), keys::decode_order)?;
         Ok(Self { orders: Newest::above(last, limits::RECENT_ORDERS_MAX), payments: BTreeMap::new() })
@@ -89,12 +91,12 @@ impl Recent {
         self.payments.get(&name.gateway).map_or(Known::No, |newest| newest.get(&name.payment_id))
     }
 
-    /// `order` is in the database now.
+    /// Call after `order` is written to the database.
     pub(super) fn order_written(&mut self, order: Order) {
         self.orders.put(order.id, order);
     }
 
-    /// So is a payment of this name.
+    /// Call after the payment is written to the database.
     pub(super) fn payment_written(&mut self, db: &DB, name: PaymentName) -> Result<(), StorageError> {
         let PaymentName { gateway, payment_id } = name;
         if let Some(newest) = self.payments.get_mut(&gateway) {
@@ -129,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_written_above_the_floor_is_absent_and_below_it_the_database_knows() {
+    fn uncached_key_is_absent_above_floor_and_unknown_below() {
         let newest = newest(Some(10));
         assert_eq!(newest.get(&11), Known::Absent);
         assert_eq!(newest.get(&10), Known::No, "the floor is a record");
@@ -137,29 +139,29 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_known_as_it_was_written_last() {
+    fn latest_write_wins() {
         let mut newest = newest(None);
         newest.put(5, "placed");
         newest.put(5, "issued");
         assert_eq!(newest.get(&5), Known::Record(&"issued"));
-        assert_eq!(newest.get(&4), Known::Absent, "of a table that was empty every record is kept");
+        assert_eq!(newest.get(&4), Known::Absent, "a table that started empty is fully cached");
     }
 
     #[test]
-    fn a_record_that_had_to_go_is_never_called_absent() {
+    fn evicted_record_is_never_reported_absent() {
         let mut newest = newest(None);
         for key in [5, 7, 6, 3, 8] {
             newest.put(key, "written");
         }
         assert_eq!(newest.records.keys().copied().collect::<Vec<_>>(), [7, 8]);
         for gone in [3, 5, 6] {
-            assert_eq!(newest.get(&gone), Known::No, "{gone} was written and went");
+            assert_eq!(newest.get(&gone), Known::No, "{gone} was written and evicted");
         }
         assert_eq!(newest.get(&9), Known::Absent);
     }
 
     #[test]
-    fn a_late_change_of_an_old_record_is_left_to_the_database() {
+    fn write_below_floor_is_not_cached() {
         let mut newest = newest(Some(10));
         newest.put(4, "changed");
         assert_eq!(newest.get(&4), Known::No);

@@ -1,4 +1,4 @@
-//! One RocksDB of the ledger, in a directory that is its own for as long as anything reads from it.
+//! Ledger generation: one RocksDB instance, whose directory exists as long as it has readers.
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
@@ -13,24 +13,25 @@ use crate::storage::{StorageError, crash_point};
 
 const CURRENT: &str = "CURRENT";
 
-/// Blocks of tables that are gone leave the cache with them: else a node's memory grows for hours with what nobody can read. The value is
-/// RocksDB's for "always" (`options.h`).
+/// Evicts the blocks of deleted tables from the block cache. Otherwise a node's memory grows for
+/// hours with blocks that can never be read. The value is RocksDB's for "always" (`options.h`).
 const UNCACHE_MERGED_TABLES: (&str, &str) = ("uncache_aggressiveness", "10000");
 
-/// Of the generation that a new ledger begins with.
+/// The generation number of a new ledger.
 const FIRST: u64 = 1;
 
 pub(in crate::storage) struct Generation {
     pub(super) number: u64,
     dir: PathBuf,
-    /// None only while it is dropped.
+    /// `None` only during drop.
     db: Option<DB>,
-    /// Another generation is in use: the files go when the last reader does.
+    /// A newer generation is in use, so the files are deleted when the last reader finishes.
     retired: AtomicBool,
 }
 
 impl Generation {
-    /// The generation that `CURRENT` names; the first one if there is none yet. Removes what a crash left beside it.
+    /// Opens the generation that `CURRENT` names, or creates the first one. Removes other
+    /// generations that a crash left behind.
     pub(super) fn open_current(ledger_dir: &Path) -> Result<Self, StorageError> {
         create_dir(ledger_dir)?;
         let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Self::create(ledger_dir) };
@@ -41,21 +42,21 @@ impl Generation {
         Ok(named)
     }
 
-    /// Makes the first generation, or goes on with one that a crash left half made. Without `CURRENT` nothing is removed: what
-    /// is there may be all that is left of a ledger.
+    /// Creates the first generation, or resumes a creation that a crash interrupted. Nothing is
+    /// removed while `CURRENT` is missing, because the files may be all that remains of a ledger.
     fn create(ledger_dir: &Path) -> Result<Self, StorageError> {
         let missing = |cause: String| Err(corrupt("ledger", format_args!("CURRENT is missing, but {cause}")));
         let numbers = numbers_in(ledger_dir)?;
         if let Some(other) = numbers.iter().find(|number| **number != FIRST) {
-            return missing(format!("there is generation {other}"));
+            return missing(format!("generation {other} exists"));
         }
         let dir = Self::path(ledger_dir, FIRST);
         create_dir(&dir)?;
         refuse_remains(&dir)?;
         let first = Self::open_with(ledger_dir, FIRST, true)?;
-        // Nothing is applied before `CURRENT` is there.
+        // Nothing is applied before `CURRENT` exists.
         if first.iterator(IteratorMode::Start).next().transpose().map_err(rocks("read the ledger"))?.is_some() {
-            return missing(format!("generation {FIRST} holds records"));
+            return missing(format!("generation {FIRST} contains records"));
         }
         first.make_current(ledger_dir, || crash_point::reach("ledger.create.before_current"))?;
         Ok(first)
@@ -65,7 +66,8 @@ impl Generation {
         ledger_dir.join(number.to_string())
     }
 
-    /// One that is there: an empty one in its place would be a ledger that has forgotten everything.
+    /// Opens an existing generation. It never creates one, because an empty database here would be
+    /// a ledger that lost all its data.
     pub(super) fn open(ledger_dir: &Path, number: u64) -> Result<Self, StorageError> {
         let what = Self::path(ledger_dir, number).join(CURRENT);
         if !what.is_file() {
@@ -79,7 +81,7 @@ impl Generation {
         let mut options = options();
         options.create_if_missing(create);
         let db = DB::open(&options, &dir).map_err(rocks("open the ledger"))?;
-        // Options without a function of their own here.
+        // The `rocksdb` crate has no setters for these options.
         let rewritten_after_s = limits::LEDGER_REWRITE_AFTER.as_secs().to_string();
         db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s), UNCACHE_MERGED_TABLES])
             .map_err(rocks("set up the ledger"))?;
@@ -88,7 +90,7 @@ impl Generation {
         Ok(Self { number, dir, db: Some(db), retired: AtomicBool::new(false) })
     }
 
-    /// From the rename on, the next start uses this one.
+    /// Points `CURRENT` at this generation. Any start after the rename uses it.
     pub(super) fn make_current(&self, ledger_dir: &Path, before_rename: impl FnOnce()) -> Result<(), StorageError> {
         replace_file(ledger_dir, CURRENT, format!("{}\n", self.number).as_bytes(), before_rename)
     }
@@ -114,18 +116,19 @@ impl Drop for Generation {
         }
         let dir = std::mem::take(&mut self.dir);
         off_the_workers(move || {
-            // RocksDB first: it must not find its files gone.
+            // Close RocksDB before deleting its files.
             drop(db);
             if let Err(error) = remove_dir(&dir) {
                 // The next start removes it.
-                tracing::warn!(event = "files_left", dir = %dir.display(), %error, "a retired ledger generation stays on disk");
+                tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired ledger generation");
             }
         });
     }
 }
 
-/// A new database leaves neither tables nor a write-ahead log before its `CURRENT`: where they are, they are what is left of an old
-/// one, which RocksDB would replace.
+/// Rejects a database directory that has data files but no `CURRENT`. A new database writes
+/// `CURRENT` before any table or write-ahead log, so such files remain from an old database, which
+/// RocksDB would overwrite.
 pub(in crate::storage) fn refuse_remains(database: &Path) -> Result<(), StorageError> {
     let is_data = |name: &String| Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log");
     if !database.join(CURRENT).exists()
@@ -140,7 +143,7 @@ fn numbers_in(ledger_dir: &Path) -> Result<Vec<u64>, StorageError> {
     Ok(names_in(ledger_dir)?.iter().filter_map(|name| name.parse().ok()).collect())
 }
 
-/// Removes every generation but `kept`, and a `CURRENT` that was not renamed into place.
+/// Removes every generation except `kept`, and a temporary `CURRENT` that was never renamed.
 fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
     for other in numbers_in(ledger_dir)?.into_iter().filter(|number| *number != kept) {
         remove_dir(&Generation::path(ledger_dir, other))?;
@@ -171,7 +174,7 @@ pub(super) fn options() -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
     table.set_block_cache(&Cache::new_lru_cache(limits::LEDGER_BLOCK_CACHE_BYTES));
-    // Counted in the cache, so that they are bounded with it.
+    // Charged to the block cache, so that its size bounds them too.
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     options.set_block_based_table_factory(&table);

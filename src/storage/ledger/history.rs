@@ -1,5 +1,5 @@
-//! Audit records of one state, page by page, as they are stored: their bytes are what their names are made of. Blocks, but not for
-//! long: a page has about [`limits::AUDIT_PAGE_BYTES`].
+//! Paged reads of the audit trail. Records are returned as stored, because their hashes are
+//! computed over those bytes. A read blocks briefly: a page has about [`limits::AUDIT_PAGE_BYTES`].
 
 use super::RocksView;
 use super::view::{Source, within};
@@ -10,14 +10,14 @@ use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
 impl RocksView {
-    /// The records of the log indexes from `from` on, in order; the last page ends with that of [`Self::index`], and what comes
-    /// behind it is empty.
+    /// Returns consecutive audit records, starting at log index `from`. The last page ends at
+    /// [`Self::index`], and pages beyond it are empty.
     ///
     /// # Errors
-    /// They could not be read, or one is missing.
+    /// A record is unreadable or missing.
     pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
         let mut options = within(keys::audit(from), Table::Audit.end());
-        // Read once and in order: it must not push out what the look-ups need.
+        // A one-off sequential read must not evict the blocks that point look-ups need.
         options.fill_cache(false);
         let mut cursor = self.state().cursor(options);
         cursor.seek_to_first();
@@ -43,5 +43,5 @@ impl RocksView {
 }
 
 fn missing(index: u64) -> StorageError {
-    corrupt("audit record", format_args!("that of log index {index} is missing"))
+    corrupt("audit trail", format_args!("the record of log index {index} is missing"))
 }

@@ -1,5 +1,5 @@
-//! Pages of a table in the order of its keys, with a filter. Blocks, but not for long: a page looks at no more than
-//! [`limits::LIST_RECORDS_EXAMINED_MAX`] records, and says where to go on.
+//! Filtered pagination over a table in key order. A read blocks briefly: a page examines at most
+//! [`limits::LIST_RECORDS_EXAMINED_MAX`] records and returns the key at which to continue.
 
 use super::RocksView;
 use super::view::{Source, within};
@@ -10,16 +10,17 @@ use crate::storage::codec::{decode_order, decode_payment};
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 
-/// A part of a list.
+/// One page of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page<R> {
     pub records: Vec<R>,
-    /// The key where the next page begins; None: this was the last.
+    /// The key at which the next page starts, or `None` on the last page.
     pub next: Option<Vec<u8>>,
 }
 
 impl RocksView {
-    /// Orders by id, from the key `from` on (empty: all), at most `size`.
+    /// Returns up to `size` matching orders by id, starting at key `from` (empty for the first
+    /// page).
     ///
     /// # Errors
     /// A record could not be read.
@@ -33,8 +34,8 @@ impl RocksView {
         page(self, all, from, size, |value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
     }
 
-    /// Payments by gateway and id, of one gateway or of all: what `pick` makes of those that it wants, which may look at other
-    /// records for it.
+    /// Pages through the payments of one gateway or of all, ordered by gateway and id. `pick`
+    /// filters and maps each payment, and may read other records to do so.
     ///
     /// # Errors
     /// A record could not be read.
@@ -58,7 +59,7 @@ fn page<R>(
     pick: impl Fn(&[u8]) -> Result<Option<R>, StorageError>,
 ) -> Result<Page<R>, StorageError> {
     let mut options = within(start.max(from.to_vec()), end);
-    // A list must not push out what the look-ups need.
+    // A listing must not evict the blocks that point look-ups need.
     options.fill_cache(false);
     let mut cursor = view.state().cursor(options);
     cursor.seek_to_first();

@@ -1,24 +1,27 @@
-//! The ledger on disk. One thread changes it (`worker`); readers look at one state of it, however long they take
-//! ([`RocksView`]).
+//! Ledger store on RocksDB. A single thread writes it (`worker`), and each reader sees one
+//! consistent state for as long as it needs ([`RocksView`]).
 //!
 //! ```text
-//! ledger/CURRENT    the generation in use: a number
+//! ledger/CURRENT    the number of the generation in use
 //! ledger/<number>/  a RocksDB
 //! ```
-//! A generation is never renamed: RocksDB opens its files by path for as long as it lives. Installing a snapshot builds the
-//! next generation beside the one in use and then switches `CURRENT`, by rename. What the start finds after a crash:
+//! A generation is never renamed, because RocksDB opens its files by path throughout its life.
+//! Installing a snapshot builds the next generation next to the current one, then switches
+//! `CURRENT` by an atomic rename. Recovery after a crash:
 //!
-//! | crash | `CURRENT` | the start |
+//! | crash | `CURRENT` | next start |
 //! |---|---|---|
-//! | while the first generation is made | missing | goes on with it: nothing was applied before `CURRENT` was there |
-//! | while a generation is built, verified, or before the rename of `CURRENT` | old | uses the old one, removes the other |
-//! | after the rename | new | uses the new one, removes the old one |
+//! | while creating the first generation | missing | resumes; nothing was applied yet |
+//! | while building or verifying, up to the rename | old | uses the old one, removes the new |
+//! | after the rename | new | uses the new one, removes the old |
 //!
-//! A ledger that has records or a second generation but no `CURRENT` is damaged: it is refused, and nothing of it is removed.
+//! A ledger that has records or a second generation but no `CURRENT` is corrupt. It fails to open,
+//! and nothing is removed.
 //!
-//! Its own write-ahead log is written but not synced. A killed process loses nothing; a power cut loses the newest applies,
-//! whole (one write batch each), and they are replayed from the Raft log. Recovery mode `PointInTime` therefore: whatever is
-//! wrong with the write-ahead log, the ledger goes back to a state that it had.
+//! The ledger's write-ahead log is written but not synced. A process crash loses nothing. A power
+//! cut loses the newest applies, each as a whole because it is one write batch, and they are
+//! replayed from the Raft log. The recovery mode is therefore `PointInTime`: whatever is wrong with
+//! the write-ahead log, the ledger reverts to a state that it once had.
 
 mod cache;
 mod generation;
@@ -61,14 +64,14 @@ use worker::{Job, Worker};
 
 type Digests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 
-/// Clones share the store; its thread ends when the last one is dropped.
+/// A handle to the ledger store. Clones share it, and its thread exits when the last is dropped.
 #[derive(Clone)]
 pub struct RocksLedger {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Taken on drop: the worker ends when it has done the rest.
+    /// Taken on drop, so that the worker finishes the queued jobs and exits.
     jobs: Option<SyncSender<Job>>,
     worker: Option<JoinHandle<()>>,
     published: Arc<ArcSwap<Published>>,
@@ -87,10 +90,11 @@ impl Drop for Shared {
 }
 
 impl RocksLedger {
-    /// Opens the ledger in `dir`, or makes an empty one, with its snapshots. Blocks: meant for start-up.
+    /// Opens the ledger in `dir` and its snapshots, or creates an empty ledger. Blocks, so call it
+    /// at start-up.
     ///
     /// # Errors
-    /// Something of it is damaged.
+    /// The ledger or a snapshot is corrupt.
     pub fn open(dir: &Path, snapshots_dir: &Path) -> Result<Self, StorageError> {
         let generation = Arc::new(Generation::open_current(dir)?);
         let published = Published::of(&generation)?;
@@ -101,53 +105,54 @@ impl RocksLedger {
         let worker = Worker::new(dir, generation, &published, &recent, &snapshots)?;
         let (jobs, queue) = sync_channel(limits::LEDGER_QUEUE_JOBS_MAX);
         let thread = std::thread::Builder::new().name("ledger".to_owned());
-        let worker = thread.spawn(move || worker.run(&queue)).map_err(io("start the ledger's thread"))?;
+        let worker = thread.spawn(move || worker.run(&queue)).map_err(io("start the ledger thread"))?;
         Ok(Self { shared: Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), published, recent, snapshots }) })
     }
 
-    /// Every record of one state, in the order of keys.
+    /// Starts a scan over every record of the current state, in key order.
     #[must_use]
     pub fn scan(&self) -> LedgerScan {
         LedgerScan::new(self.view())
     }
 
-    /// Asks RocksDB. Blocks.
+    /// Reads RocksDB's statistics. Blocks.
     ///
     /// # Errors
-    /// RocksDB's own.
+    /// RocksDB returned an error.
     pub fn figures(&self) -> Result<StoreFigures, StorageError> {
         StoreFigures::of(self.shared.published.load().database())
     }
 
-    /// Blocks.
+    /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
     pub fn report(&self) -> StoreReport {
         StoreReport::of(self.shared.published.load().database())
     }
 
-    /// Takes the files of a snapshot that a peer sends.
+    /// Starts receiving a snapshot from a peer.
     ///
     /// # Errors
-    /// The manifest is not acceptable, or the directory cannot be written.
+    /// The manifest is invalid, or the directory cannot be written.
     pub fn receive_snapshot(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
         self.shared.snapshots.receive(manifest)
     }
 
-    /// Queues a job; its answer comes later.
+    /// Queues a job and returns the receiver of its result.
     fn ask<T>(
         &self,
         job: impl FnOnce(oneshot::Sender<Result<T, StorageError>>) -> Job,
     ) -> oneshot::Receiver<Result<T, StorageError>> {
-        let (answer, answered) = oneshot::channel();
+        let (reply, result) = oneshot::channel();
         let jobs = self.shared.jobs.as_ref().expect("the queue is taken only on drop");
-        // Never full for long: every caller waits for its answer. If the thread has ended, the answer's sender is gone too.
-        let _ = jobs.send(job(answer));
-        answered
+        // The queue is never full for long, because every caller waits for its result. If the
+        // thread has exited, the failed send drops `reply`, which the receiver reports.
+        let _ = jobs.send(job(reply));
+        result
     }
 }
 
-async fn answer<T>(answered: oneshot::Receiver<Result<T, StorageError>>) -> Result<T, StorageError> {
-    answered.await.map_err(|_| io("ask the ledger")("its thread has ended"))?
+async fn answer<T>(result: oneshot::Receiver<Result<T, StorageError>>) -> Result<T, StorageError> {
+    result.await.map_err(|_| io("call the ledger")("its thread has exited"))?
 }
 
 impl LedgerStore for RocksLedger {
@@ -159,11 +164,11 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
-        answer(self.ask(|answer| Job::Apply(entries, answer))).await
+        answer(self.ask(|reply| Job::Apply(entries, reply))).await
     }
 
     async fn has_expired(&self, now: LedgerTime) -> Result<bool, StorageError> {
-        answer(self.ask(|answer| Job::HasExpired(now, answer))).await
+        answer(self.ask(|reply| Job::HasExpired(now, reply))).await
     }
 
     fn view(&self) -> RocksView {
@@ -176,7 +181,7 @@ impl LedgerStore for RocksLedger {
 
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
         let building = self.shared.snapshots.building_path();
-        let checkpoint = self.ask(|answer| Job::Checkpoint(building.clone(), answer));
+        let checkpoint = self.ask(|reply| Job::Checkpoint(building.clone(), reply));
         let snapshots = Arc::clone(&self.shared.snapshots);
         async move {
             let meta = answer(checkpoint).await?;
@@ -191,6 +196,6 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn install_snapshot(&self, snapshot: RocksSnapshot) -> Result<LedgerMeta, StorageError> {
-        answer(self.ask(|answer| Job::Install(snapshot, answer))).await
+        answer(self.ask(|reply| Job::Install(snapshot, reply))).await
     }
 }

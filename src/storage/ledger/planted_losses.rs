@@ -1,4 +1,4 @@
-//! Planted bugs 2 and 3: what a ledger forgets when it is installed or opened.
+//! Planted bugs 2 and 3: data loss when a ledger is installed or opened.
 
 use rocksdb::{DB, WriteBatch};
 
@@ -9,7 +9,7 @@ use crate::storage::codec::encode_series;
 use crate::storage::files::rocks;
 use crate::storage::{StorageError, keys};
 
-/// Planted bug 2: what was installed starts to count its serials anew.
+/// Planted bug 2: installing a snapshot resets the serial counters.
 pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
     if !Bug::SnapshotOmitsSerialCounter.is_active() {
         return Ok(());
@@ -21,7 +21,7 @@ pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Planted bug 3: a restart forgets the payments.
+/// Planted bug 3: a restart deletes the payments.
 pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
     if !Bug::ForgetPaymentsOnRestart.is_active() {
         return Ok(());

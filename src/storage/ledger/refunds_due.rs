@@ -1,26 +1,28 @@
-//! What is owed back, by reason: followed as refunds fall due and are settled, so that whoever watches the node reads no refund.
+//! Running totals of refunds due, by reason. They are updated as refunds fall due and are settled,
+//! so monitoring never has to read refund records.
 //!
-//! Not part of the state, and in no file: it is counted from the index of refunds due when a ledger is opened or installed.
+//! The totals are neither replicated nor stored. They are computed from the index of refunds due
+//! when a ledger is opened or installed.
 
 use super::view::{Passed, Source, refunds_due};
 use crate::domain::{Refund, RefundReason};
 use crate::limits;
 use crate::storage::StorageError;
 
-/// As of one log index.
+/// The refunds due as of one log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RefundsDue([Due; RefundReason::ALL.len()]);
 
-/// Of one reason.
+/// The refunds due for one reason.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Due {
     pub refunds: u64,
-    /// Rupiah, all of them together: more than one sum of money has room for.
+    /// Their sum in rupiah, which can exceed the range of a `u64`.
     pub amount_idr: u128,
 }
 
 impl RefundsDue {
-    /// Reads the records of all that is due.
+    /// Computes the totals by reading every refund that is due.
     pub(super) fn count(source: &impl Source, passed: &Passed) -> Result<Self, StorageError> {
         let (mut counted, mut after) = (Self::default(), None);
         loop {
@@ -33,7 +35,7 @@ impl RefundsDue {
         }
     }
 
-    /// One record was written: `before` is none if it is new.
+    /// Accounts for one written record. `before` is `None` for a new refund.
     pub(super) fn follow(&mut self, before: Option<&Refund>, after: &Refund) {
         if let Some(before) = before.filter(|refund| refund.settled.is_none()) {
             let due = &mut self.0[before.reason as usize];
@@ -47,7 +49,7 @@ impl RefundsDue {
         }
     }
 
-    /// Every reason, also those for which nothing is due.
+    /// Yields every reason, including those with nothing due.
     pub fn by_reason(&self) -> impl Iterator<Item = (RefundReason, Due)> + '_ {
         RefundReason::ALL.into_iter().zip(self.0)
     }

@@ -1,5 +1,5 @@
-//! Every record of one state, for operators and for the check of an installed snapshot. Blocks, for as long as the ledger is
-//! large: call it on a thread that may.
+//! Full scans of one ledger state, for operators and for verifying snapshots. A scan blocks for a
+//! time proportional to the ledger's size, so run it on a blocking thread.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -17,7 +17,7 @@ use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerMeta, LogPosition, StateDigest, StorageError};
 
-/// One state: the passes of one scan see the same records.
+/// A scan of one state. All its passes see the same records.
 pub struct LedgerScan {
     view: RocksView,
 }
@@ -27,19 +27,19 @@ impl LedgerScan {
         Self { view }
     }
 
-    /// What the ledger says of itself, its digest included.
+    /// The stored metadata, including the stored digest.
     #[must_use]
     pub fn meta(&self) -> &LedgerMeta {
         self.view.meta()
     }
 
     /// # Errors
-    /// They could not be read.
+    /// The totals could not be read.
     pub fn totals(&self) -> Result<Totals, StorageError> {
         self.view.totals()
     }
 
-    /// Counted anew from the stored bytes.
+    /// Recomputes the state digest from the stored bytes.
     ///
     /// # Errors
     /// A record could not be read.
@@ -47,8 +47,8 @@ impl LedgerScan {
         digest_of(self.view.state())
     }
 
-    /// Shows every record but the totals to `visit`, in the order of keys: series, orders, payments, refunds, stampings, policies,
-    /// until it breaks off.
+    /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
+    /// series, orders, payments, refunds, stampings, policies.
     ///
     /// # Errors
     /// A record could not be read.
@@ -61,7 +61,7 @@ impl LedgerScan {
                 Some(&tag) if tag == Table::Refunds as u8 => Change::Refund(decode_refund(value)?),
                 Some(&tag) if tag == Table::Stampings as u8 => Change::Stamping(decode_stamping(value)?),
                 Some(&tag) if tag == Table::Policies as u8 => Change::Policy(decode_policy(value)?),
-                _ => return Err(corrupt("ledger", "a key of no table")),
+                _ => return Err(corrupt("ledger", "a key belongs to no table")),
             };
             Ok(visit(record))
         })?;
@@ -73,7 +73,7 @@ pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
     digest_of(db)
 }
 
-/// Changes nothing in `dir`.
+/// Computes the digest of a checkpoint without modifying `dir`.
 pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
     let mut options = super::generation::options();
     options.set_max_open_files(crate::limits::SNAPSHOT_OPEN_FILES_MAX);
@@ -90,13 +90,13 @@ fn digest_of(source: &impl Source) -> Result<StateDigest, StorageError> {
     Ok(digest)
 }
 
-/// Goes the whole way from the first audit record to the newest.
+/// Verifies the whole audit chain and returns its head.
 fn audit_head_of(source: &impl Source) -> Result<AuditName, StorageError> {
     let mut chain = Chain::from_genesis();
     let _ended = each(source, Table::Audit, Table::Audit, |key, value| {
         let LogPosition { index, .. } = chain.follow_unread(value)?;
         if key != keys::audit(index) {
-            return Err(corrupt("audit record", format_args!("{index} stands under another index")));
+            return Err(corrupt("audit record", format_args!("record {index} is stored under another index")));
         }
         Ok(ControlFlow::Continue(()))
     })?;
@@ -110,7 +110,7 @@ fn each(
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<ControlFlow<()>, StorageError> {
     let mut options: ReadOptions = within(from.start(), through.end());
-    // A scan must not push out what the readers need.
+    // A scan must not evict the blocks that other readers need.
     options.fill_cache(false);
     let mut cursor = source.cursor(options);
     cursor.seek_to_first();

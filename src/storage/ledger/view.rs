@@ -1,5 +1,5 @@
-//! Looking things up: in a state that was published after an apply ([`RocksView`]), and by the same functions in the database
-//! as it is, for the thread that changes it.
+//! Ledger reads. The same functions serve readers of a published state ([`RocksView`]) and the
+//! writer thread, which reads the live database.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,7 +21,7 @@ use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerMeta, LedgerState, StorageError};
 
 self_cell::self_cell!(
-    /// A snapshot of RocksDB and the database that it looks at.
+    /// A RocksDB snapshot together with the database that it borrows.
     struct Pinned {
         owner: Arc<Generation>,
         #[covariant]
@@ -29,7 +29,7 @@ self_cell::self_cell!(
     }
 );
 
-/// The state after an apply, held for every reader until the next one.
+/// The state after an apply. New readers see it until the next apply is published.
 pub(super) struct Published {
     pub(super) meta: LedgerMeta,
     pub(super) totals: Totals,
@@ -50,7 +50,7 @@ impl Published {
         Self { meta, totals, refunds_due, state, passed }
     }
 
-    /// As the database says.
+    /// Loads the state from the database.
     pub(super) fn of(generation: &Arc<Generation>) -> Result<Self, StorageError> {
         let db: &DB = generation;
         let meta = db.find(&keys::META)?.map(|bytes| decode_meta(&bytes)).transpose()?.unwrap_or_default();
@@ -72,14 +72,14 @@ impl Published {
     }
 }
 
-/// How far the two queues of the ledger are worked off: what was found once holds for every later state, because what is new comes
-/// behind the ledger's time and its applied index. It spares each look at an index the way over all the entries that were
-/// removed before.
+/// Low watermarks of the expiry index and the index of refunds due. Iteration starts at the
+/// watermark, which skips the tombstones of all earlier entries. A watermark stays valid in every
+/// later state, because new entries sort after the ledger's time and its applied index.
 #[derive(Default)]
 pub(super) struct Passed {
-    /// No order waits that could have expired before this time, Unix milliseconds.
+    /// No unpaid order has an expiry before this time, in Unix milliseconds.
     expired: AtomicU64,
-    /// No refund is due that fell due before this log index.
+    /// No outstanding refund fell due before this log index.
     settled: AtomicU64,
 }
 
@@ -95,9 +95,9 @@ impl Passed {
         LedgerTime(self.expired.load(Ordering::Relaxed))
     }
 
-    /// Nothing was found before `at`.
+    /// Records that no unpaid order expires before `at`.
     fn expired_through(&self, at: LedgerTime, ledger_time: LedgerTime) {
-        // Past the ledger's time a new order may still get an expiry.
+        // A new order may still get any expiry after the ledger's time.
         self.expired.fetch_max(at.min(ledger_time).0, Ordering::Relaxed);
     }
 
@@ -105,13 +105,15 @@ impl Passed {
         self.settled.load(Ordering::Relaxed)
     }
 
-    /// Nothing is due before this log index, which is not past the first one that is not applied.
+    /// Records that no outstanding refund precedes `log_index`, which must not exceed the first
+    /// unapplied index.
     fn settled_through(&self, log_index: u64) {
         self.settled.fetch_max(log_index, Ordering::Relaxed);
     }
 }
 
-/// The ledger after one log index. Cheap to make and to clone; holds back the files that it reads from until it is dropped.
+/// The ledger as of one log index. It is cheap to create and clone, and pins the files that it
+/// reads until it is dropped.
 #[derive(Clone)]
 pub struct RocksView(Arc<Published>);
 
@@ -125,13 +127,13 @@ impl RocksView {
         &self.0.meta
     }
 
-    /// The log index that this is the state after; none if nothing was applied yet.
+    /// The last applied log index, or `None` if nothing has been applied.
     #[must_use]
     pub fn index(&self) -> Option<u64> {
         self.0.meta.applied.map(|applied| applied.index)
     }
 
-    /// By code.
+    /// Returns all series, ordered by code.
     ///
     /// # Errors
     /// A record could not be read.
@@ -203,7 +205,7 @@ impl LedgerView for RocksView {
     }
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
-        // With none left, the whole index is what was removed.
+        // With no refunds due, the index contains only tombstones.
         if self.0.totals.refunds_due() == 0 {
             return Ok(Vec::new());
         }
@@ -211,7 +213,7 @@ impl LedgerView for RocksView {
     }
 }
 
-/// What the look-ups need: the database as it is, or a snapshot of it.
+/// A source of reads: the live database or a RocksDB snapshot.
 pub(super) trait Source {
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError>;
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
@@ -276,7 +278,7 @@ pub(super) fn refunds_due(
     passed: &Passed,
 ) -> Result<Vec<Refund>, StorageError> {
     let oldest = Place { log_index: passed.settled(), offset: 0 };
-    // The next place at the earliest: `after` itself was told already.
+    // Start at the next position, because `after` itself was already returned.
     let next = |after: Place| Place { offset: after.offset.saturating_add(1), ..after };
     let start = after.map_or(oldest, next).max(oldest);
     let mut cursor = source.cursor(within(keys::refund_due(start), Table::RefundsDue.end()));
@@ -286,13 +288,14 @@ pub(super) fn refunds_due(
         && let Some(key) = cursor.value()
     {
         let record = source.find(key)?.map(|bytes| decode_refund(&bytes)).transpose()?;
-        // Planted bug 3: a forgotten payment is owed back twice, and the node is not to notice before the drill does.
+        // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
+        // before the drill does.
         let due = record.filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
-        found.push(due.ok_or_else(|| corrupt("index of refunds due", "names a refund that is not due"))?);
+        found.push(due.ok_or_else(|| corrupt("index of refunds due", "refers to a refund that is not due"))?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
-    // From the beginning: what comes before the first one is settled.
+    // If the scan started at the watermark, everything before the first result is settled.
     if start == oldest
         && let Some(first) = found.first()
     {
@@ -326,8 +329,9 @@ pub(super) fn expiring(
 ) -> Result<Vec<Order>, StorageError> {
     let no_id = OrderId::from_bytes([0; 16]);
     let start = keys::expiry(passed.expired(), no_id);
-    // Bounded by `until`, not by the first order beyond it: an order that was paid leaves a tombstone at its expiry, and
-    // RocksDB would pass over all of those on its way there. At its expiry an order may expire, so `until` is included.
+    // Bound the iterator at `until` rather than stop at the first later order: each paid order
+    // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
+    // An order may expire exactly at its expiry, so `until` is included.
     let end = until.0.checked_add(1).map_or(Table::Expiry.end().to_vec(), |end| keys::expiry(LedgerTime(end), no_id));
     let mut cursor = source.cursor(within(start, end));
     cursor.seek_to_first();
@@ -337,7 +341,7 @@ pub(super) fn expiring(
     {
         let (_, id) = keys::decode_expiry(key)?;
         let indexed = order(source, id)?.filter(Order::is_awaiting_payment);
-        found.push(indexed.ok_or_else(|| corrupt("expiry index", format_args!("order {id} does not wait for a payment")))?);
+        found.push(indexed.ok_or_else(|| corrupt("expiry index", format_args!("order {id} is not awaiting payment")))?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
@@ -349,9 +353,10 @@ pub(super) fn expiring(
 }
 
 pub(super) fn holder(source: &impl Source, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
-    let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a number"));
+    let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
     let mut cursor = source.cursor(within(first_of_series, Table::Holders.end()));
-    // Ranges do not overlap: only the last one that begins at or before the number can hold it.
+    // Ranges do not overlap, so only the last one that starts at or before the number can contain
+    // it.
     cursor.seek_for_prev(keys::holder(series, number));
     let found = match cursor.item() {
         None => None,
@@ -365,7 +370,7 @@ pub(super) fn holder(source: &impl Source, series: SeriesCode, number: StampNumb
     Ok(found)
 }
 
-/// Every block that is read is held to its checksum.
+/// Read options that verify the checksum of every block.
 fn reading() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_verify_checksums(!Bug::SkipReadChecksums.is_active());

@@ -1,7 +1,8 @@
-//! The one thread that changes the ledger: applies, checkpoints and installs, in the order in which they were asked for.
+//! Writer thread of the ledger. It runs applies, checkpoints and installs in the order in which
+//! they were queued.
 //!
-//! An apply is one write batch: the records, the indexes derived from them, and the meta with the applied position. It is
-//! published to readers after it is written.
+//! An apply is one write batch with the records, their indexes, and the metadata that has the
+//! applied position. The new state is published to readers after the write.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
@@ -37,9 +38,10 @@ type Answer<T> = oneshot::Sender<Result<T, StorageError>>;
 
 pub(super) enum Job {
     Apply(Vec<CommittedEntry>, Answer<Vec<Vec<Reply>>>),
-    /// A read, but here: it blocks, and what it cannot read no apply could.
+    /// A read, but run on this thread because it blocks, and because an apply would fail on
+    /// whatever it cannot read.
     HasExpired(LedgerTime, Answer<bool>),
-    /// Into a directory that does not exist yet.
+    /// The directory must not exist yet.
     Checkpoint(PathBuf, Answer<LedgerMeta>),
     Install(RocksSnapshot, Answer<LedgerMeta>),
 }
@@ -50,17 +52,17 @@ pub(super) struct Worker {
     meta: LedgerMeta,
     totals: Totals,
     refunds_due: RefundsDue,
-    /// All of them: a code has three characters, so there are at most 32,768.
+    /// Every series. A code has three characters, so there are at most 32,768.
     series: BTreeMap<SeriesCode, Series>,
     recent: Recent,
     published: Arc<ArcSwap<Published>>,
     recent_digests: Digests,
     snapshots: Arc<Snapshots>,
-    /// A write failed: what the database holds is not known any more.
+    /// Set after a failure, which leaves the contents of the database unknown.
     failed: Option<StorageError>,
 }
 
-/// The voters are being changed: the next entry of the membership ends it.
+/// Returns whether the entry starts a joint configuration, which the next membership entry ends.
 fn is_joint(entry: &CommittedEntry) -> bool {
     matches!(&entry.body, EntryBody::Membership(membership) if membership.voter_sets.len() > 1)
 }
@@ -96,20 +98,20 @@ impl Worker {
     }
 
     pub(super) fn run(mut self, jobs: &Receiver<Job>) {
-        // A caller that no longer waits is no error: the job is done all the same.
+        // A job runs even if its caller has stopped waiting, so a failed send is not an error.
         while let Ok(job) = jobs.recv() {
             match job {
-                Job::Apply(entries, answer) => {
+                Job::Apply(entries, reply) => {
                     let replies = self.unless_failed(|worker| worker.apply(&entries));
                     crash_point::reach("ledger.apply.before_answer");
                     if entries.iter().any(is_joint) {
                         crash_point::reach("ledger.apply.joint");
                     }
-                    let _ = answer.send(replies);
+                    let _ = reply.send(replies);
                 }
-                Job::HasExpired(now, answer) => drop(answer.send(self.unless_failed(|worker| worker.has_expired(now)))),
-                Job::Checkpoint(dir, answer) => drop(answer.send(self.unless_failed(|worker| worker.checkpoint(&dir)))),
-                Job::Install(snapshot, answer) => drop(answer.send(self.install(&snapshot))),
+                Job::HasExpired(now, reply) => drop(reply.send(self.unless_failed(|worker| worker.has_expired(now)))),
+                Job::Checkpoint(dir, reply) => drop(reply.send(self.unless_failed(|worker| worker.checkpoint(&dir)))),
+                Job::Install(snapshot, reply) => drop(reply.send(self.install(&snapshot))),
             }
         }
     }
@@ -160,7 +162,7 @@ impl Worker {
         Ok(replies)
     }
 
-    /// It is in the database now.
+    /// Updates the in-memory state with an edit that was just written.
     fn remember(&mut self, written: Edit) -> Result<(), StorageError> {
         match written.after {
             Change::Series(series) => drop(self.series.insert(series.code, series)),
@@ -184,8 +186,9 @@ impl Worker {
         self.published.store(Arc::new(state));
     }
 
-    /// Hard links of the database's files. It flushes what is in memory first, so the files need no write-ahead log, and the
-    /// ledger is durable up to here, which the purge of the Raft log rests on.
+    /// Hard-links the database's files into `dir`. RocksDB flushes its memtables first, so the
+    /// checkpoint needs no write-ahead log and the ledger is durable up to this point. Purging the
+    /// Raft log depends on that.
     fn checkpoint(&mut self, dir: &Path) -> Result<LedgerMeta, StorageError> {
         #[cfg(feature = "planted-bugs")]
         self.generation.put(keys::META, encode_meta(&self.meta)).map_err(rocks("write the ledger"))?;
@@ -194,7 +197,8 @@ impl Worker {
         Ok(self.meta.clone())
     }
 
-    /// Replaces the ledger. Until the switch nothing has happened, and a refused snapshot leaves the ledger as it is.
+    /// Replaces the ledger with a snapshot. Nothing changes before the switch of `CURRENT`, so a
+    /// rejected snapshot leaves the ledger intact.
     fn install(&mut self, snapshot: &RocksSnapshot) -> Result<LedgerMeta, StorageError> {
         if let Some(error) = &self.failed {
             return Err(error.clone());
@@ -212,7 +216,7 @@ impl Worker {
         let next = Published::of(&generation)?;
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         if let Err(error) = generation.make_current(&self.ledger_dir, before_rename) {
-            // Which of the two the next start will use is not known: this one must not go on.
+            // It is unknown which generation the next start will use, so the worker must stop.
             self.failed = Some(error.clone());
             return Err(error);
         }
@@ -228,9 +232,10 @@ impl Worker {
         Ok(self.meta.clone())
     }
 
-    /// A generation that holds what the snapshot's manifest says, or an error.
+    /// Builds a generation from the snapshot and verifies it against the manifest.
     fn build_generation(&self, number: u64, snapshot: &RocksSnapshot) -> Result<Arc<Generation>, StorageError> {
-        // Of an attempt that failed. The others are left alone: one that was replaced may still have readers.
+        // Remove the leftovers of a failed attempt. Other generations stay, because a replaced one
+        // may still have readers.
         let dir = Generation::path(&self.ledger_dir, number);
         remove_dir(&dir)?;
         snapshot.copy_to(&dir)?;
@@ -239,7 +244,10 @@ impl Worker {
         let scanned = digest_of_database(&generation)?;
         let promised = snapshot.meta();
         if stored != *promised || scanned != promised.digest {
-            let cause = format!("it should hold digest {}, but says {} and scans as {scanned}", promised.digest, stored.digest);
+            let cause = format!(
+                "the manifest has digest {}, but the ledger stores {} and its records hash to {scanned}",
+                promised.digest, stored.digest
+            );
             return Err(StorageError::Corrupt { what: format!("snapshot {}", snapshot.name()), cause });
         }
         #[cfg(feature = "planted-bugs")]
@@ -253,10 +261,10 @@ fn follows(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), StorageError
     if entry.position.index == expected {
         return Ok(());
     }
-    Err(StorageError::Unusable(format!("the ledger's next entry is {expected}, not {}", entry.position.index)))
+    Err(StorageError::Unusable(format!("the ledger expected entry {expected}, got {}", entry.position.index)))
 }
 
-/// Of a ledger that was opened or installed: what came before is not known.
+/// Resets the recent digests after an open or an install, when earlier digests are unknown.
 pub(super) fn remember_only(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
     recent.lock().clear();
     remember_digests(recent, meta.applied.map(|applied| (applied.index, meta.digest)).as_slice());
@@ -273,7 +281,7 @@ fn series_of(db: &DB) -> Result<BTreeMap<SeriesCode, Series>, StorageError> {
     Ok(view::all_series(db)?.into_iter().map(|series| (series.code, series)).collect())
 }
 
-/// One index after the other: neighbouring keys are cheaper to insert.
+/// Updates one index at a time, because adjacent keys are cheaper to insert.
 fn add_to_indexes(batch: &mut WriteBatch, edits: &[Edit]) {
     for edit in edits {
         let Change::Order(order) = &edit.after else { continue };
@@ -303,7 +311,7 @@ fn add_to_indexes(batch: &mut WriteBatch, edits: &[Edit]) {
     }
 }
 
-/// The ledger before an apply, with what the thread keeps in memory.
+/// The ledger before an apply: the database and the writer's in-memory state.
 struct Base<'a> {
     db: &'a DB,
     series: &'a BTreeMap<SeriesCode, Series>,

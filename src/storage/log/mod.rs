@@ -1,23 +1,27 @@
-//! The Raft log: a RocksDB of its own, one thread that writes it.
+//! Raft log store: a dedicated RocksDB with a single writer thread.
 //!
-//! The writer takes everything that is queued, up to [`limits::LOG_GROUP_BYTES_MAX`], puts it in one write batch with one sync,
-//! and then calls back in the order of the queue: group commit without a timer. After a failure nothing is written any more,
-//! because what a failed sync left on the disk is not known; every later write gets the same error.
+//! The writer does group commit without a timer. It takes everything that is queued, up to
+//! [`limits::LOG_GROUP_BYTES_MAX`], writes it as one batch with one sync, and runs the callbacks in
+//! queue order. After a failure it writes nothing more, because a failed sync leaves the disk in an
+//! unknown state. Every later write gets the same error.
 //!
-//! Recovery mode: `TolerateCorruptedTailRecords`. A record that the power cut tore at the end of the write-ahead log was never
-//! synced, so nobody was told of it, and it may go. A wrong checksum before the end is damage of what was acknowledged: the log
-//! does not open, rather than forget it. So it is with a write-ahead log that was closed and synced and is now short or missing:
-//! RocksDB's manifest names each.
+//! The recovery mode is `TolerateCorruptedTailRecords`. A record that a power cut tore at the end
+//! of the write-ahead log was never synced or acknowledged, so it may be dropped. A bad checksum
+//! before the end is corruption of acknowledged data, and the log fails to open rather than lose
+//! it. The same holds for a closed and synced write-ahead log that is now short or missing, because
+//! RocksDB's manifest tracks each one.
 //!
-//! What nothing here can tell from a torn tail: the newest write-ahead log cut short by something other than a power cut, or
-//! damage, in its last 32 KiB, of the field that says how long a record is. Then the node forgets what it acknowledged; replicas
-//! are compared by digest, and a disk that does this has to be replaced.
+//! Two faults are indistinguishable from a torn tail: truncation of the newest write-ahead log by
+//! something other than a power cut, and corruption of a record's length field in its last 32 KiB.
+//! The node then loses acknowledged entries. Replicas are compared by digest, and a disk that does
+//! this must be replaced.
 //!
-//! `SaveCommitted` does not ask for a sync of its own. The committed position only grows, and an older one is still
-//! committed: after a power cut the node replays less at the start and hears the rest from the leader. It keeps its place in the
-//! queue, so it never gets ahead of the entries it names.
+//! `SaveCommitted` does not request a sync of its own. The committed position only grows, so a
+//! stale one is still correct: after a power cut the node replays less at start-up and learns the
+//! rest from the leader. The write keeps its position in the queue, so it never overtakes the
+//! entries that it refers to.
 //!
-//! Left to others: entries that are queued but not written can not be read here; consensus keeps them in memory.
+//! Entries that are queued but not yet written cannot be read here. Consensus keeps them in memory.
 
 pub(super) mod sweeper;
 
@@ -48,7 +52,8 @@ use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
 use sweeper::Sweeper;
 
-/// Clones share the store; it closes when the last one is dropped and what was queued is written.
+/// A handle to the log store. Clones share it. It closes once the last clone is dropped and the
+/// queued writes are done.
 #[derive(Clone)]
 pub struct RocksLog {
     shared: Arc<Shared>,
@@ -57,7 +62,7 @@ pub struct RocksLog {
 struct Shared {
     db: Arc<DB>,
     times: Arc<LogTimes>,
-    /// Taken on drop: the writer ends when it has written the rest.
+    /// Taken on drop, so that the writer finishes the queued writes and exits.
     queue: Option<SyncSender<Queued>>,
     writer: Option<JoinHandle<()>>,
 }
@@ -68,25 +73,25 @@ struct Queued {
     done: WriteDone,
 }
 
-/// How long the log takes, in microseconds.
+/// Latency histograms of the log, in microseconds.
 #[derive(Debug, Default)]
 pub struct LogTimes {
-    /// Of each write that was synced, with its sync: one for everything that was queued.
+    /// The duration of each group commit: one write and its sync.
     pub sync_us: Histogram,
-    /// Of each append, from when it was queued until it was synced.
+    /// The time from queuing an append until it is synced.
     pub persist_us: Histogram,
 }
 
 impl RocksLog {
-    /// Opens the log in `dir`, or makes an empty one. Blocks: meant for start-up.
+    /// Opens the log in `dir`, or creates an empty one. Blocks, so call it at start-up.
     ///
     /// # Errors
-    /// The log is damaged, or has a hole.
+    /// The log is corrupt or has a gap.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
         Self::open_with(&options(), dir)
     }
 
-    /// For the test that shows the syncs: counting costs.
+    /// Opens the log with a sync counter. Only for tests, because RocksDB's statistics have a cost.
     #[doc(hidden)]
     #[allow(clippy::missing_errors_doc)]
     pub fn open_counting_syncs(dir: &Path) -> Result<(Self, SyncCount), StorageError> {
@@ -113,24 +118,24 @@ impl RocksLog {
         Arc::clone(&self.shared.times)
     }
 
-    /// Asks RocksDB. Blocks.
+    /// Reads RocksDB's statistics. Blocks.
     ///
     /// # Errors
-    /// RocksDB's own.
+    /// RocksDB returned an error.
     pub fn figures(&self) -> Result<StoreFigures, StorageError> {
         StoreFigures::of(&self.shared.db)
     }
 
-    /// Blocks.
+    /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
     pub fn report(&self) -> StoreReport {
         StoreReport::of(&self.shared.db)
     }
 
-    /// [`LogStore::state`], blocking.
+    /// The blocking form of [`LogStore::state`].
     ///
     /// # Errors
-    /// The log is damaged.
+    /// The log is corrupt.
     pub fn read_state(&self) -> Result<LogState, StorageError> {
         read_state(&self.shared.db)
     }
@@ -145,7 +150,7 @@ impl RocksLog {
     }
 }
 
-/// RocksDB's own count of how often the write-ahead log was synced.
+/// RocksDB's own count of write-ahead log syncs.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct SyncCount(Options);
@@ -158,11 +163,12 @@ impl SyncCount {
 }
 
 impl LogStore for RocksLog {
-    /// Blocks only while the queue is full: the disk is then thousands of writes behind, and waiting is all that is left.
+    /// Blocks only while the queue is full. The disk is then thousands of writes behind, and the
+    /// caller can only wait.
     fn write(&self, write: LogWrite, done: WriteDone) {
         let queue = self.shared.queue.as_ref().expect("the queue is taken only on drop");
         if let Err(refused) = queue.send(Queued { write, queued_at: Instant::now(), done }) {
-            let cause = "its thread has ended".to_owned();
+            let cause = "its thread has exited".to_owned();
             (refused.0.done)(Err(StorageError::Io { operation: "write the log", cause }));
         }
     }
@@ -179,7 +185,7 @@ impl LogStore for RocksLog {
 impl Drop for Shared {
     fn drop(&mut self) {
         drop(self.queue.take());
-        // A callback may hold the last clone: the writer cannot wait for itself.
+        // A callback may drop the last clone, and the writer cannot join itself.
         if let Some(writer) = self.writer.take().filter(|writer| writer.thread().id() != std::thread::current().id()) {
             // A panic was already reported on the writer's own thread.
             let _ = writer.join();
@@ -191,7 +197,7 @@ struct Writer {
     db: Arc<DB>,
     times: Arc<LogTimes>,
     sweeper: Sweeper,
-    /// Index that the next record must have.
+    /// The index that the next record must have.
     next: u64,
     failed: Option<StorageError>,
 }
@@ -214,7 +220,7 @@ impl Writer {
             for queued in group {
                 match (&result, &queued.write) {
                     (Ok(()), LogWrite::Append(_)) => self.times.persist_us.record_us(queued.queued_at.elapsed()),
-                    // A sweep would write out the vote that this bug keeps in memory.
+                    // A compaction would flush the vote that this planted bug keeps in memory.
                     (Ok(()), LogWrite::Purge { through }) if !Bug::SkipVoteFsync.is_active() => {
                         self.sweeper.purged(through.index)
                     }
@@ -268,7 +274,7 @@ impl Writer {
             LogWrite::Append(records) => {
                 for record in records {
                     if record.index != self.next {
-                        let message = format!("the log's next record is {}, not {}", self.next, record.index);
+                        let message = format!("the log expected record {}, got {}", self.next, record.index);
                         return Err(StorageError::Unusable(message));
                     }
                     batch.put(keys::log_entry(record.index), &record.bytes);
@@ -282,7 +288,7 @@ impl Writer {
             LogWrite::Purge { through } => {
                 batch.delete_range(keys::log_entry(0).as_slice(), keys::log_entry(through.index + 1).as_slice());
                 batch.put(keys::LOG_PURGED, through.encode_to_vec());
-                // Past the last record after an installed snapshot.
+                // After a snapshot install, the purge can go beyond the last record.
                 self.next = self.next.max(through.index + 1);
             }
             LogWrite::SaveVote(vote) if Bug::SkipVoteFsync.is_active() => {
@@ -328,7 +334,7 @@ fn message<M: Message + Default>(db: &impl Get, key: &[u8], what: &str) -> Resul
     db.get(key)?.map(|bytes| M::decode(bytes.as_slice()).map_err(|error| corrupt(what, error))).transpose()
 }
 
-/// Of the database, or of one state of it.
+/// Point reads from the live database or from a RocksDB snapshot.
 trait Get {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError>;
 }
@@ -360,7 +366,8 @@ fn read_state(db: &DB) -> Result<LogState, StorageError> {
     Ok(LogState { vote, committed, purged, last: last.map(|(_, position)| position).or(purged) })
 }
 
-/// The record under the cursor. A seek that failed looks like one that found nothing, and the next one clears its error.
+/// Returns the record at the cursor. The status is checked first, because a failed seek looks like
+/// an empty result and the next seek clears its error.
 fn found(cursor: &DBRawIterator<'_>) -> Result<Option<(LogRecord, LogPosition)>, StorageError> {
     cursor.status().map_err(rocks("read the log"))?;
     cursor.item().map(|(key, value)| decoded(key, value)).transpose()
@@ -371,7 +378,7 @@ fn begins_at(purged: Option<LogPosition>, first: u64) -> Result<(), StorageError
     if first == expected {
         return Ok(());
     }
-    Err(corrupt("log", format_args!("the first record is {first}, must be {expected}")))
+    Err(corrupt("log", format_args!("the first record is {first}, expected {expected}")))
 }
 
 fn entries_only() -> ReadOptions {
@@ -382,7 +389,7 @@ fn entries_only() -> ReadOptions {
 }
 
 fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
-    // Of one state: a purge meanwhile must not look like a hole.
+    // Read from one snapshot, so that a concurrent purge does not look like a gap.
     let state = db.snapshot();
     let purged: Option<LogPosition> = message(&state, keys::LOG_PURGED, "purged position")?;
     let mut expected = range.start.max(purged.map_or(0, |purged| purged.index + 1));
@@ -404,7 +411,7 @@ fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>, StorageEr
     Ok(records)
 }
 
-/// A record is what its key says, or the log is damaged.
+/// Decodes a record. An index that differs from its key is corruption.
 fn decoded(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), StorageError> {
     let index = match key.get(1..).map(<[u8; 8]>::try_from) {
         Some(Ok(index)) => u64::from_be_bytes(index),
@@ -416,7 +423,7 @@ fn decoded(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), Storage
     let entry = LogEntry::decode(bytes.clone()).map_err(|error| corrupt(&what(), error))?;
     match entry.position {
         Some(position) if position.index == index => Ok((LogRecord { index, bytes }, position)),
-        Some(position) => Err(corrupt(&what(), format_args!("it says that it is record {}", position.index))),
+        Some(position) => Err(corrupt(&what(), format_args!("it contains index {}", position.index))),
         None => Err(corrupt(&what(), "position is missing")),
     }
 }

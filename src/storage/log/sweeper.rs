@@ -1,7 +1,9 @@
-//! Gives the room of purged records back to the disk.
+//! Background compaction that reclaims disk space after a log purge.
 //!
-//! To RocksDB a purge is one more record: the tables that it has emptied stay until enough has been appended for the next merge, on a
-//! quiet day for hours. Merging them may write all that is kept once more: too long for the log's writer, so it has a thread of its own.
+//! To RocksDB a purge is just a range tombstone. The tables that it empties stay on disk until
+//! enough appends trigger the next compaction, which can take hours on a quiet day. Compacting them
+//! may rewrite all retained entries. That would block the log writer for too long, so it runs on
+//! its own thread.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,11 +15,11 @@ use rocksdb::DB;
 use crate::storage::files::io;
 use crate::storage::{StorageError, keys};
 
-/// To be dropped after the last write: that ends all of the store's work in the background.
+/// Drop it only after the last write, because dropping cancels all of the store's background work.
 pub(crate) struct Sweeper {
     db: Arc<DB>,
     purged_through: Arc<AtomicU64>,
-    /// What wakes the thread, and the thread; taken on drop.
+    /// The wake-up channel and the thread. Taken on drop.
     running: Option<(SyncSender<()>, JoinHandle<()>)>,
 }
 
@@ -27,7 +29,8 @@ impl Sweeper {
         let (log, through) = (db.clone(), purged_through.clone());
         let sweep = move || {
             for () in woken {
-                // As of any other merge: without room nothing changes, and what else fails is told to the next write.
+                // As with any compaction, a lack of disk space changes nothing, and any other
+                // failure is reported to the next write.
                 log.compact_range(Some(keys::log_entry(0)), Some(keys::log_entry(through.load(Ordering::SeqCst))));
             }
         };
@@ -36,11 +39,11 @@ impl Sweeper {
         Ok(Self { db, purged_through, running: Some((wake, thread)) })
     }
 
-    /// The purge is written. Does not wait.
+    /// Requests a compaction after a purge was written. Does not block.
     pub(crate) fn purged(&self, through_index: u64) {
         self.purged_through.store(through_index, Ordering::SeqCst);
         if let Some((wake, _)) = &self.running {
-            // If one sweep waits already, it does for both.
+            // A wake-up that is already pending covers this purge too.
             let _ = wake.try_send(());
         }
     }
@@ -50,7 +53,7 @@ impl Drop for Sweeper {
     fn drop(&mut self) {
         let Some((wake, thread)) = self.running.take() else { return };
         drop(wake);
-        // A stop waits for no merge: the next purge takes up what is left.
+        // Shutdown does not wait for a compaction. The next purge compacts what is left.
         self.db.cancel_all_background_work(false);
         // A panic was already reported on its own thread.
         let _ = thread.join();

@@ -1,20 +1,27 @@
-//! Snapshots: a checkpoint of the ledger (hard links) with a manifest that names each file, its size and its BLAKE3.
+//! Snapshots. A snapshot is a RocksDB checkpoint of the ledger (hard links) and a manifest with the
+//! name, size and BLAKE3 hash of each file.
 //!
 //! ```text
-//! snapshots/<index>-<term>/    complete; `stampede-manifest` is written last
-//! snapshots/building-<n>/      a checkpoint that is being hashed and synced
-//! snapshots/incoming-<n>/      received from a peer, not installed yet
-//! snapshots/removing-<n>/      no longer wanted, half gone perhaps
+//! snapshots/<index>-<term>/  complete; `stampede-manifest` is written last
+//! snapshots/building-<n>/    a checkpoint that is being hashed and synced
+//! snapshots/incoming-<n>/    received from a peer, not yet installed
+//! snapshots/removing-<n>/    being deleted, possibly incomplete
 //! ```
-//! Building: checkpoint, hash and sync every file, write the manifest, sync the directory, rename it into place, sync the parent.
-//! Installing: check every file against the manifest, build the ledger's next generation from them, count the state digest
-//! anew and compare it with the manifest's, switch (`ledger/mod.rs` has the table), then rename `incoming-` into place.
-//! Removing: rename to `removing-`, then delete, so that what has a snapshot's name is whole.
-//! A crash at any step leaves a `building-`, `incoming-` or `removing-` directory, which the next start removes, or a complete
-//! one. A received snapshot gets its final name only after the switch: the newest snapshot is never ahead of the ledger. After a
-//! crash between the two it is gone, and consensus builds one of its own before it starts.
+//! - **Build:** take a checkpoint, hash and sync every file, write the manifest, sync the
+//!   directory, rename it into place, and sync the parent.
+//! - **Install:** verify every file against the manifest, build the ledger's next generation from
+//!   the files, recompute the state digest and compare it with the manifest's, switch generations
+//!   (see `ledger/mod.rs`), and rename `incoming-` into place.
+//! - **Remove:** rename to `removing-`, then delete, so that a directory with a final name is
+//!   always complete.
 //!
-//! BLAKE3 finds damage, of the disk or on the way. It does not tell a true peer from a false one: mTLS has to.
+//! A crash at any step leaves either a complete snapshot or a temporary directory, which the next
+//! start removes. A received snapshot gets its final name only after the switch, so the newest
+//! snapshot is never ahead of the ledger. A crash between the two steps loses the snapshot, and
+//! consensus builds a new one before it starts.
+//!
+//! BLAKE3 detects corruption on disk or in transit. It does not authenticate the peer, which would
+//! take mTLS.
 
 mod transfer;
 
@@ -41,7 +48,8 @@ const BUILDING: &str = "building-";
 const INCOMING: &str = "incoming-";
 const REMOVING: &str = "removing-";
 
-/// A handle: no bytes. The files stay as long as any clone does, also after newer snapshots have replaced it.
+/// A cheap handle to a snapshot. The files exist as long as any clone does, even after newer
+/// snapshots have replaced it.
 #[derive(Clone)]
 pub struct RocksSnapshot {
     shared: Arc<Shared>,
@@ -52,9 +60,9 @@ struct Shared {
     dir: Mutex<PathBuf>,
     manifest: SnapshotManifest,
     meta: LedgerMeta,
-    /// The directory goes with the last clone.
+    /// The directory is deleted when the last clone is dropped.
     retired: AtomicBool,
-    /// Its records were found to make its digest. Locked while they are counted.
+    /// Its records were verified against its digest. Locked during the verification.
     is_counted: Mutex<bool>,
 }
 
@@ -66,21 +74,22 @@ impl Drop for Shared {
     }
 }
 
-/// Out of sight at once; the files go where nobody waits for them.
+/// Renames the directory at once, and deletes it in the background.
 fn remove(dir: &Path) {
     static REMOVED: AtomicU64 = AtomicU64::new(0);
     let aside = dir.with_file_name(format!("{REMOVING}{}", REMOVED.fetch_add(1, Ordering::Relaxed)));
     if let Err(error) = fs::rename(dir, &aside) {
-        // Complete, so the next start keeps it or retires it again.
-        tracing::warn!(event = "files_left", dir = %dir.display(), %error, "a retired snapshot stays on disk");
+        // The snapshot is still complete, so the next start keeps it or retires it again.
+        tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired snapshot");
         return;
     }
     off_the_workers(move || {
-        // The new name first: a power cut must not bring back the old one over what is deleted below.
+        // Sync the rename first, so that a power cut cannot restore the old name on a partly
+        // deleted directory.
         let renamed = aside.parent().map_or(Ok(()), sync_dir);
         crash_point::reach("snapshot.remove.after_rename");
         if let Err(error) = renamed.and_then(|()| remove_dir(&aside)) {
-            tracing::warn!(event = "files_left", dir = %aside.display(), %error, "a removed snapshot stays on disk until the next start");
+            tracing::warn!(event = "files_left", dir = %aside.display(), %error, "failed to delete a snapshot's files; the next start removes them");
         }
     });
 }
@@ -94,13 +103,13 @@ impl RocksSnapshot {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// The state that it holds.
+    /// The metadata of the state that the snapshot contains.
     #[must_use]
     pub fn meta(&self) -> &LedgerMeta {
         &self.shared.meta
     }
 
-    /// For the header of a transfer.
+    /// The manifest, which is sent as the header of a transfer.
     #[must_use]
     pub fn manifest(&self) -> &SnapshotManifest {
         &self.shared.manifest
@@ -120,8 +129,8 @@ impl RocksSnapshot {
         self.shared.retired.store(true, Ordering::Relaxed);
     }
 
-    /// Checks every file, then makes a directory of its own for a database: table files never change, so they are linked;
-    /// the others are copied.
+    /// Verifies every file and builds a separate database directory at `target`. Table files are
+    /// immutable, so they are hard-linked. The other files are copied.
     pub(crate) fn copy_to(&self, target: &Path) -> Result<(), StorageError> {
         let dir = self.dir();
         create_dir(target)?;
@@ -145,7 +154,7 @@ impl RocksSnapshot {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Each critical section leaves the value whole.
+    // Each critical section leaves the value consistent.
     mutex.lock()
 }
 
@@ -154,7 +163,7 @@ fn name_of(meta: &LedgerMeta) -> String {
     format!("{}-{}", applied.index, applied.term)
 }
 
-/// Size and checksum of a file as it is on disk.
+/// Computes the size and hash of a file on disk.
 fn describe(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
     let file = File::open(path).map_err(|error| corrupt("snapshot", format_args!("{name}: {error}")))?;
     let mut hasher = blake3::Hasher::new();
@@ -163,19 +172,19 @@ fn describe(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
     Ok(SnapshotFile { name: name.to_owned(), size_bytes: hasher.count(), blake3: hash })
 }
 
-/// The snapshots of a node.
+/// The set of snapshots that a node retains.
 pub(crate) struct Snapshots {
     dir: PathBuf,
     /// Oldest first.
     kept: Mutex<Vec<RocksSnapshot>>,
-    /// Numbers the directories of this process.
+    /// Numbers the temporary directories of this process.
     next: AtomicU64,
-    /// Two builds at one position would want one name.
+    /// Serialises builds, because two builds at the same position would need the same name.
     finishing: Mutex<()>,
 }
 
 impl Snapshots {
-    /// Finds the complete ones, removes what a crash left.
+    /// Loads the complete snapshots and removes the temporary directories that a crash left.
     pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
         create_dir(dir)?;
         let mut kept = Vec::new();
@@ -191,7 +200,7 @@ impl Snapshots {
             acceptable(&manifest)?;
             let snapshot = RocksSnapshot::new(path, manifest, false)?;
             if snapshot.name() != name {
-                return Err(corrupt(&what, format_args!("its manifest is of {}", snapshot.name())));
+                return Err(corrupt(&what, format_args!("its manifest describes snapshot {}", snapshot.name())));
             }
             kept.push(snapshot);
         }
@@ -209,12 +218,12 @@ impl Snapshots {
         self.dir.join(format!("{prefix}{}", self.next.fetch_add(1, Ordering::Relaxed)))
     }
 
-    /// Where the next checkpoint goes; it does not exist.
+    /// Returns an unused path for the next checkpoint.
     pub(crate) fn building_path(&self) -> PathBuf {
         self.fresh(BUILDING)
     }
 
-    /// Makes a snapshot of the checkpoint in `building`.
+    /// Turns the checkpoint in `building` into a snapshot.
     pub(crate) fn finish_build(&self, building: &Path, meta: LedgerMeta) -> Result<RocksSnapshot, StorageError> {
         let _one_at_a_time = lock(&self.finishing);
         if let Some(same) = self.find(&name_of(&meta)) {
@@ -246,7 +255,7 @@ impl Snapshots {
         SnapshotReceiver::create(self.fresh(INCOMING), manifest)
     }
 
-    /// An installed snapshot is one of ours from now on.
+    /// Renames an installed snapshot into place and retains it.
     pub(crate) fn adopt(&self, snapshot: &RocksSnapshot) -> Result<(), StorageError> {
         if self.find(&snapshot.name()).is_some() {
             return Ok(());
@@ -266,45 +275,45 @@ impl Snapshots {
         lock(&self.kept).iter().find(|kept| kept.name() == name).cloned()
     }
 
-    /// The newest of these and of those that were kept before.
+    /// Adds `more`, retains the newest snapshots and retires the rest.
     fn keep(&self, more: impl IntoIterator<Item = RocksSnapshot>) {
         let mut kept = lock(&self.kept);
         kept.extend(more);
-        // A build that took long may end after a newer snapshot was installed.
+        // A slow build may finish after a newer snapshot was installed.
         kept.sort_by_key(|snapshot| snapshot.meta().applied.map(|applied| (applied.index, applied.term)));
         let surplus = kept.len().saturating_sub(limits::SNAPSHOTS_KEPT);
         let old: Vec<_> = kept.drain(..surplus).collect();
-        // Who asks for the newest must not wait for a removal.
+        // Release the lock, so that a reader of the newest snapshot never waits for a removal.
         drop(kept);
-        // Dropped, and with that removed, here or when the last transfer of it ends.
+        // Each is removed when its last handle is dropped: here, or when its last transfer ends.
         old.iter().for_each(RocksSnapshot::retire);
     }
 }
 
 fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
-    // Planted bug 14. It is the one file of a snapshot that RocksDB does not sync by itself.
+    // Planted bug 14. The manifest is the only file of a snapshot that RocksDB does not sync.
     if Bug::PurgeBeforeSnapshotDurable.is_active() {
         return fs::write(dir.join(MANIFEST), manifest.encode_to_vec()).map_err(io("write a file"));
     }
     replace_file(dir, MANIFEST, &manifest.encode_to_vec(), || ())
 }
 
-/// A manifest may come from a peer: its names become paths.
+/// Validates a manifest. It may come from a peer, and its file names become paths.
 fn acceptable(manifest: &SnapshotManifest) -> Result<(), StorageError> {
     check_format("the snapshot", manifest.format_version)?;
     let refuse = |cause: String| Err(corrupt("snapshot manifest", cause));
     if manifest.files.len() > limits::SNAPSHOT_FILES_MAX {
-        return refuse(format!("{} files, at most {} are taken", manifest.files.len(), limits::SNAPSHOT_FILES_MAX));
+        return refuse(format!("it lists {} files, the limit is {}", manifest.files.len(), limits::SNAPSHOT_FILES_MAX));
     }
-    // Sorted by the builder, so names that do not increase are doubled or not ours.
+    // The builder sorts the names, so any other order means a duplicate or a foreign manifest.
     if !manifest.files.is_sorted_by(|a, b| a.name < b.name) {
-        return refuse("its files are not in the order of their names".to_owned());
+        return refuse("its files are not sorted by name".to_owned());
     }
     let plain = |name: &str| {
         !name.starts_with('.') && name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_'))
     };
     match manifest.files.iter().find(|file| file.name.is_empty() || !plain(&file.name) || file.name == MANIFEST) {
-        Some(file) => refuse(format!("{:?} is no name of a ledger's file", file.name)),
+        Some(file) => refuse(format!("{:?} is not a valid name for a ledger file", file.name)),
         None => Ok(()),
     }
 }

@@ -1,8 +1,7 @@
-//! Sending and receiving: the files of the manifest one after another, in chunks that do not cross from one file into the
-//! next.
+//! Snapshot transfer. The files are sent in manifest order, in chunks that never span two files.
 //!
-//! An error of the sender is about its own disk, and ends it. An error of the receiver is about the transfer, not about this node:
-//! the call is refused, what had arrived is removed.
+//! An error on the sender concerns its own disk and stops that node. An error on the receiver
+//! concerns only the transfer: the call is rejected and the partial files are removed.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -22,34 +21,35 @@ use crate::storage::ledger::digest_of_checkpoint;
 use crate::storage::{StorageError, crash_point};
 
 impl RocksSnapshot {
-    /// The bytes of all files in the manifest's order. Read ahead of the consumer on a thread that may block; needs a tokio
-    /// runtime.
+    /// Streams the bytes of all files in manifest order. A blocking thread reads ahead of the
+    /// consumer, so this needs a tokio runtime.
     #[must_use]
     pub fn chunks(&self) -> ReceiverStream<Result<Bytes, StorageError>> {
         let (chunks, stream) = mpsc::channel(limits::SNAPSHOT_CHUNKS_AHEAD);
         let snapshot = self.clone();
         tokio::task::spawn_blocking(move || {
             if let Err(error) = snapshot.send_to(&chunks) {
-                // A consumer that has gone needs no error.
+                // If the consumer is gone, the error has no recipient.
                 let _ = chunks.blocking_send(Err(error));
             }
         });
         ReceiverStream::new(stream)
     }
 
-    /// Damage is found here, before its file is sent whole: every receiver would refuse it, and none could tell whose it is.
+    /// Detects corruption before the last chunk of a file is sent. Otherwise every receiver would
+    /// reject the snapshot, and none could tell which node is at fault.
     fn send_to(&self, chunks: &mpsc::Sender<Result<Bytes, StorageError>>) -> Result<(), StorageError> {
         let mut all_left: u64 = self.manifest().files.iter().map(|file| file.size_bytes).sum();
         for file in &self.manifest().files {
-            let unread = |error| self.unread(file, error);
-            let mut reader = File::open(self.dir().join(&file.name)).map_err(unread)?;
+            let read_failed = |error| self.unread(file, error);
+            let mut reader = File::open(self.dir().join(&file.name)).map_err(read_failed)?;
             let mut hasher = blake3::Hasher::new();
             let mut left = file.size_bytes;
             while left > 0 {
                 let size =
                     usize::try_from(left).map_or(limits::SNAPSHOT_CHUNK_BYTES, |left| left.min(limits::SNAPSHOT_CHUNK_BYTES));
                 let mut chunk = vec![0; size];
-                reader.read_exact(&mut chunk).map_err(unread)?;
+                reader.read_exact(&mut chunk).map_err(read_failed)?;
                 hasher.update(&chunk);
                 left -= size as u64;
                 if left == 0 && hasher.finalize().as_bytes() != file.blake3.as_ref() {
@@ -67,13 +67,14 @@ impl RocksSnapshot {
         Ok(())
     }
 
-    /// A record that was damaged before the snapshot was built passes every checksum, and would end each node that installs it.
+    /// Verifies the state digest, once per snapshot. A record that was corrupted before the build
+    /// passes every file checksum, and would stop each node that installs the snapshot.
     fn count_records(&self) -> Result<(), StorageError> {
         let mut is_counted = lock(&self.shared.is_counted);
         if !*is_counted {
             let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
             if scanned != promised {
-                let cause = format_args!("it should hold digest {promised}, but scans as {scanned}");
+                let cause = format_args!("the manifest has digest {promised}, but the records hash to {scanned}");
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));
             }
             *is_counted = true;
@@ -83,7 +84,7 @@ impl RocksSnapshot {
 
     fn unread(&self, file: &SnapshotFile, error: std::io::Error) -> StorageError {
         match error.kind() {
-            // The manifest was written after the file, and says how long that is.
+            // The manifest was written after the file, so a missing or short file is corruption.
             ErrorKind::NotFound | ErrorKind::UnexpectedEof => self.damaged(file, error),
             _ => io("read a snapshot's file")(error),
         }
@@ -94,26 +95,26 @@ impl RocksSnapshot {
     }
 }
 
-/// A snapshot on its way in. Dropped before [`Self::finish`], it leaves nothing behind.
+/// An incoming snapshot. Dropping it before [`Self::finish`] removes its files.
 pub struct SnapshotReceiver {
-    /// None while a blocking thread works on it, and for ever after an error.
+    /// `None` while a blocking thread uses it, and permanently after an error.
     receiving: Option<Receiving>,
 }
 
 impl SnapshotReceiver {
     pub(super) fn create(dir: PathBuf, manifest: SnapshotManifest) -> Result<Self, StorageError> {
         create_dir(&dir)?;
-        // Retired from the start: the directory goes with the last handle, unless an install adopts it.
+        // It starts out retired: the last handle deletes the directory unless an install adopts it.
         let snapshot = RocksSnapshot::new(dir, manifest, true)?;
         let mut receiving = Receiving { snapshot, index: 0, open: None };
         receiving.skip_to_bytes()?;
         Ok(Self { receiving: Some(receiving) })
     }
 
-    /// Takes the next chunk.
+    /// Writes the next chunk.
     ///
     /// # Errors
-    /// It does not fit the manifest, or cannot be written; the transfer is over.
+    /// The chunk does not match the manifest or cannot be written. The transfer has then failed.
     pub async fn write(&mut self, chunk: Bytes) -> Result<(), StorageError> {
         let mut receiving = self.take()?;
         let written = tokio::task::spawn_blocking(move || receiving.write(&chunk).map(|()| receiving));
@@ -121,10 +122,10 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// After the last chunk: everything that the manifest names is here, checked and synced.
+    /// Completes the transfer. On success every file in the manifest is verified and synced.
     ///
     /// # Errors
-    /// Files are missing.
+    /// A file is missing or incomplete.
     pub async fn finish(mut self) -> Result<RocksSnapshot, StorageError> {
         let receiving = self.take()?;
         tokio::task::spawn_blocking(move || receiving.finish()).await.map_err(io("receive a snapshot"))?
@@ -137,7 +138,7 @@ impl SnapshotReceiver {
 
 struct Receiving {
     snapshot: RocksSnapshot,
-    /// Of the file that the next byte belongs to.
+    /// The manifest index of the file that the next byte belongs to.
     index: usize,
     open: Option<Incoming>,
 }
@@ -154,7 +155,7 @@ impl Receiving {
 
     fn write(&mut self, chunk: &[u8]) -> Result<(), StorageError> {
         let Some(expected) = self.current().cloned() else {
-            return Err(corrupt("received snapshot", "it has more bytes than its manifest"));
+            return Err(corrupt("received snapshot", "it has more bytes than its manifest lists"));
         };
         let mut incoming = match self.open.take() {
             Some(incoming) => incoming,
@@ -166,7 +167,7 @@ impl Receiving {
             self.open = Some(incoming);
             return Ok(());
         }
-        // More than its size is a chunk that crosses into the next file.
+        // A chunk that spans into the next file makes this one too long, which fails the check.
         close(&incoming, &expected)?;
         self.index += 1;
         self.skip_to_bytes()
@@ -177,7 +178,7 @@ impl Receiving {
         Ok(Incoming { file: file.map_err(io("create a snapshot's file"))?, hasher: blake3::Hasher::new() })
     }
 
-    /// Empty files have no chunks.
+    /// Creates any empty files that come next, because they have no chunks.
     fn skip_to_bytes(&mut self) -> Result<(), StorageError> {
         while let Some(empty) = self.current().filter(|file| file.size_bytes == 0).cloned() {
             close(&self.create(&empty.name)?, &empty)?;

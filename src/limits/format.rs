@@ -1,0 +1,52 @@
+//! Limits that are part of the on-disk format.
+//!
+//! `storage::codec` enforces them when it reads the disk or the log. Narrowing a range makes old
+//! data unreadable. Widening one requires a new format version, because older nodes stop at data
+//! that they cannot read. `tests/storage/strict.rs` pins the current ranges.
+
+/// Stamps in one order. This covers a distributor's invoice; a larger purchase takes several
+/// orders.
+pub const ORDER_QUANTITY_MAX: u32 = 10_000;
+/// Characters in an account id.
+pub const ACCOUNT_ID_CHARS_MAX: usize = 64;
+/// Characters in a gateway's name.
+pub const GATEWAY_CHARS_MAX: usize = 32;
+/// Characters in a gateway's payment id. Midtrans and Xendit use at most 36.
+pub const PAYMENT_ID_CHARS_MAX: usize = 64;
+/// Rupiah in one payment: the price of a hundred million stamps, and far too little to overflow a
+/// sum over all orders.
+pub const PAYMENT_AMOUNT_IDR_MAX: u64 = 1_000_000_000_000;
+/// Stamps in one series.
+pub const SERIES_CAPACITY_MAX: u64 = 1_000_000_000;
+/// The highest serial number. The printed code has nine base-32 digits for it.
+pub const STAMP_NUMBER_MAX: u64 = 32u64.pow(9) - 1;
+/// Face value of one stamp, in rupiah. The statutory value is 10,000. Multiplied by
+/// `ORDER_QUANTITY_MAX`, this is still a valid payment.
+pub const FACE_VALUE_IDR_MAX: u64 = 1_000_000;
+/// Range of the time that an order waits for its payment: one second to 31 days.
+pub const PAYMENT_WINDOW_MS_MIN: u64 = 1_000;
+pub const PAYMENT_WINDOW_MS_MAX: u64 = 31 * 24 * 60 * 60 * 1_000;
+
+/// Characters in the reference of a refund's settlement. Banks use at most 35.
+pub const SETTLEMENT_REFERENCE_CHARS_MAX: usize = 64;
+/// Percentage of the price that a void refunds until a policy is set, as in the rule published in
+/// 2024.
+pub const VOID_REFUND_PERCENT_DEFAULT: u32 = 75;
+/// Range of the time after its issue in which an order can be voided: one second to one year.
+pub const VOID_WINDOW_MS_MIN: u64 = 1_000;
+pub const VOID_WINDOW_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
+/// The void window until a policy is set: 3 days, as in the rule published in 2024.
+pub const VOID_WINDOW_MS_DEFAULT: u64 = 3 * 24 * 60 * 60 * 1_000;
+
+/// Outstanding join tokens: those that have not expired and whose node is not a voter yet.
+pub const JOIN_TOKENS_MAX: usize = 64;
+/// Range of a join token's lifetime: one minute to one week.
+pub const JOIN_TOKEN_VALID_MS_MIN: u64 = 60 * 1_000;
+pub const JOIN_TOKEN_VALID_MS_MAX: u64 = 7 * 24 * 60 * 60 * 1_000;
+/// The highest node id, which is also the highest that the configuration accepts.
+pub const NODE_ID_MAX: u64 = u32::MAX as u64;
+
+/// Commands in one batch call, and in one log entry.
+pub const BATCH_COMMANDS_MAX: usize = 1_000;
+/// Orders that one `ExpireOrders` command expires. This bounds the work of one log entry.
+pub const EXPIRE_ORDERS_MAX: u32 = 1_000;

@@ -1,0 +1,16 @@
+//! Limits and timeouts of the whole system, each with its unit and the reason for its value.
+//!
+//! The constants are grouped by layer and all re-exported here. Those in `format` are part of the
+//! on-disk format. No stored data depends on the others.
+
+mod consensus;
+mod format;
+mod operations;
+mod storage;
+mod transport;
+
+pub use consensus::*;
+pub use format::*;
+pub use operations::*;
+pub use storage::*;
+pub use transport::*;

@@ -1,0 +1,108 @@
+//! Limits and intervals of the CLI, health checks, shutdown, metrics, logging and debug bundles.
+
+use std::time::Duration;
+
+// CLI
+
+/// Timeout of a TCP connection to one server.
+pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of one attempt, after which the CLI tries the next server with the same id.
+pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Delay between two rounds over all servers.
+pub const CLI_RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// Polling interval while waiting for a new member to join or catch up.
+pub const MEMBER_LOOK_PAUSE: Duration = Duration::from_millis(250);
+/// Timeout per node for a command that polls all nodes.
+pub const HEALTH_LOOK_WITHIN: Duration = Duration::from_secs(2);
+/// Polling interval while waiting for the cluster to become healthy.
+pub const HEALTH_LOOK_PAUSE: Duration = Duration::from_millis(250);
+/// Interval of the check whether a drained node is the leader.
+pub const DRAIN_LOOK_INTERVAL: Duration = Duration::from_millis(100);
+/// Range of the refresh interval of a command that repeats its output.
+pub const LOOK_EVERY_MIN: Duration = Duration::from_millis(100);
+pub const LOOK_EVERY_MAX: Duration = Duration::from_secs(60 * 60);
+/// Bytes in one line of an audit export, which has the record both in hexadecimal and decoded.
+pub const AUDIT_LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;
+
+// Health
+
+/// Committed but unapplied entries with which a node still reports ready: well under a second of
+/// work.
+pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
+/// Polling interval of the readiness checks, for gRPC health.
+pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
+/// Interval of the check for series that were opened with a different serial key. A node with the
+/// wrong key may report ready for this long after it applies the first such series.
+pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of the check that logs when peers become unreachable or return.
+pub const PEERS_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+
+// Disk space
+
+/// Default of `node.disk_floor`, the free space required to accept new orders. It covers a snapshot
+/// install and minutes of full-load payments for existing orders.
+pub const DISK_FLOOR_BYTES_DEFAULT: u64 = 1 << 30;
+/// The highest `node.disk_floor`. A larger value is taken to be a typo.
+pub const DISK_FLOOR_BYTES_MAX: u64 = 1 << 40;
+/// Hysteresis: a low disk recovers once its free space exceeds the floor by the floor divided by
+/// this. A short-lived table file then cannot make the node flap between rejecting and accepting
+/// orders.
+pub const DISK_FLOOR_MARGIN_PARTS: u64 = 4;
+/// Polling interval for free disk space. Even a fast disk needs this long to write a quarter of the
+/// default floor.
+pub const DISK_ROOM_INTERVAL: Duration = Duration::from_millis(250);
+
+// Shutdown
+
+/// Timeout of one attempt to transfer leadership: a little more than an election.
+pub const HAND_OVER_TRY_WITHIN: Duration = Duration::from_millis(500);
+/// Delay between two attempts to transfer leadership at shutdown.
+pub const HAND_OVER_RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// How long blocking work may delay the exit after everything else has stopped.
+pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+
+// Metrics
+
+/// Buckets of a power-of-two histogram. The last bound is 2^26, which in microseconds is over a
+/// minute.
+pub const HISTOGRAM_BUCKETS: usize = 28;
+/// Upper bounds of the request latency buckets, in microseconds. They must include the SLO
+/// thresholds of 250 ms and 5 s.
+pub const LATENCY_BOUNDS_US: [u64; 14] =
+    [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000];
+/// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
+/// every scrape.
+pub const FIGURES_INTERVAL: Duration = Duration::from_secs(10);
+
+// Logging
+
+/// Bytes of recent log lines kept in memory for debug bundles: hours of output on a quiet node.
+pub const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
+/// Bytes kept of one log line. The node's own lines have a few hundred.
+pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
+/// Characters in a log filter: enough for a level and a dozen library targets.
+pub const LOG_FILTER_CHARS_MAX: usize = 256;
+/// How long a temporary log filter may override the configuration. At `debug` a node can write
+/// gigabytes a day.
+pub const LOG_FILTER_FOR_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+
+// Debug bundles
+
+/// Bytes of one file in a bundle. Only the tail of a longer file is included. This covers days of
+/// RocksDB's info log.
+pub const DEBUG_FILE_BYTES_MAX: usize = 2 << 20;
+/// Bytes that the CLI accepts from one node for a bundle, which is more than a node produces.
+pub const DEBUG_NODE_BYTES_MAX: usize = 64 << 20;
+/// Bytes in one message of a bundle.
+pub const DEBUG_CHUNK_BYTES: usize = 256 * 1024;
+/// Messages of a bundle that are prepared ahead of the network.
+pub const DEBUG_CHUNKS_AHEAD: usize = 4;
+/// Bundles that a node builds concurrently.
+pub const DEBUG_BUNDLES_MAX: usize = 2;
+/// The longest interval between a bundle's two metric scrapes. A graceful shutdown may have to wait
+/// this long.
+pub const DEBUG_METRICS_APART_MAX: Duration = Duration::from_secs(5);
+/// File names in one directory listing of a bundle.
+pub const DEBUG_NAMES_MAX: usize = 2_000;
+/// The most recent digests included in a bundle, for comparison with other nodes.
+pub const DEBUG_DIGESTS_MAX: usize = 200;

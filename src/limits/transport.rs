@@ -1,0 +1,225 @@
+//! Limits and timeouts of the network ports: message sizes, deadlines, load shedding, connections
+//! and streams.
+
+use std::time::Duration;
+
+use super::{BATCH_COMMANDS_MAX, ORDER_QUANTITY_MAX};
+
+// Message sizes
+
+/// Bytes in one message on the client and operator ports, in either direction. A full batch is
+/// under 256 KiB and its response under 1 MiB. This is also the default limit of gRPC libraries.
+pub const CLIENT_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Bytes in a request on the client port, other than a batch. All valid ones are under 1 KiB.
+pub const CALL_BYTES_MAX: usize = 8 * 1024;
+/// Bytes in one message between peers. It fits `append_entries_max` entries of full batches.
+pub const PEER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Printed codes in one response, at 24 bytes each: two orders of the maximum size, or a batch of a
+/// thousand typical ones.
+pub const ANSWER_CODES_MAX: u32 = 20_000;
+const _: () = assert!(ANSWER_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
+/// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
+pub const CODES_PRINTED_AT_ONCE: u32 = 1_000;
+
+// Deadlines and retries
+
+/// Deadline of a call that sets none, and of each batch in a stream.
+pub const CALL_DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
+/// Longer deadlines are capped at this.
+pub const CALL_DEADLINE_MAX: Duration = Duration::from_secs(60);
+/// The response is sent this long before the caller's deadline, because a caller that has timed out
+/// learns nothing. At most an eighth of the deadline is reserved.
+pub const CALL_DEADLINE_RESERVE: Duration = Duration::from_millis(10);
+/// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
+/// the caller's deadline is sooner. It equals the default deadline.
+pub const CALL_BODY_WITHIN: Duration = CALL_DEADLINE_DEFAULT;
+/// Retry delay suggested for a call that did not complete.
+pub const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// Retry delay for a call that was shed because of overload.
+pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
+/// Retry delay for a new order that was rejected for low disk space, which is not freed any sooner.
+pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
+/// Retry delays for new orders that are shed before decoding, used in rotation as jitter. They
+/// range from a fraction of the time needed to serve the orders in flight to twice that time. With
+/// a single delay, portals that obey it leave the node idle for a fifth of the time (`make bench`,
+/// part `overload`).
+pub const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
+    const fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+    // Adjacent values are far apart, so orders of one portal that are shed together get
+    // different delays.
+    [ms(20), ms(132), ms(76), ms(188), ms(48), ms(160), ms(104), ms(216)]
+};
+
+// Load shedding on the client port. The four `CALLS_` limits are compared with the calls in flight
+// in all priority classes together.
+
+/// Calls in flight at which payment confirmations are shed. Each call's request is buffered, which
+/// at `CALL_BYTES_MAX` totals 64 MiB.
+pub const CALLS_MAX: usize = 8_192;
+/// Calls in flight at which calls on existing orders are shed.
+pub const CALLS_STAMPING_MAX: usize = 7_168;
+/// Calls in flight at which reads are shed.
+pub const CALLS_READ_MAX: usize = 6_144;
+/// Calls in flight at which new orders, batches and streams are shed.
+pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
+/// Upper bound of the adaptive concurrency limit on single new orders. Further orders are shed
+/// before decoding. Peak load needs about 300. It is well below `CONNECTION_CALLS_MAX`, so that a
+/// connection has capacity left for the payments of its orders.
+pub const NEW_ORDER_CALLS_MAX: usize = 600;
+/// Lower bound of that limit while responses are slow (`transport::admission::adaptive_limit`). It
+/// leaves enough orders to share a log entry and its sync.
+pub const NEW_ORDER_CALLS_MIN: usize = 64;
+/// Latency of a new order above which the limit falls. The slowest orders take two or three times
+/// this, which concurrent payments can afford ([`WEBHOOK_ANSWER_WITHIN`]). A target of 250 ms gives
+/// smaller entries and an eighth less goodput in `overload-3x`.
+pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(400);
+/// Lower bound of that target, so that one caller's short deadline cannot get other callers shed.
+pub const NEW_ORDER_ANSWER_TARGET_MIN: Duration = Duration::from_millis(100);
+/// Bytes of batch calls in flight at which further batches are shed. This is hundreds of full
+/// batches, a few of which fill the proposal queue.
+pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
+/// Bytes of batch calls in flight at which admitted batches that are still arriving are shed too.
+pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
+/// Bytes charged per command of a batch, on top of its wire size, for its decoded form and its
+/// response.
+pub const BATCH_COMMAND_BYTES: usize = 512;
+/// Open batch streams on a node. Each may hold one partly received message.
+pub const STREAM_CALLS_MAX: usize = 64;
+/// Batches in flight per stream. The next batch is read when one completes.
+pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
+/// Commands in flight per stream. Five full batches keep the log busy, and two such streams fit in
+/// `QUEUE_BATCH_COMMANDS_MAX`.
+pub const STREAM_COMMANDS_IN_FLIGHT_MAX: usize = 5 * BATCH_COMMANDS_MAX;
+/// How long a connection is not polled after some of its calls were shed
+/// (`transport::connection::http2`). Its other calls and their responses are delayed by as much.
+pub const REFUSED_CONNECTION_RESTS: Duration = Duration::from_millis(50);
+/// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
+/// at once.
+pub const REFUSED_BODIES_MAX: usize = 4_096;
+
+// Connections
+
+/// Concurrent connections on the client port. Each portal keeps a few. With
+/// `PUBLIC_CONNECTION_WINDOW_BYTES` unread on each, they hold 1 GiB.
+pub const CLIENT_CONNECTIONS_MAX: usize = 256;
+/// Concurrent calls per connection. HTTP/2 holds back the rest. It is also the number of calls that
+/// a client may cancel before the node accepts them, beyond which the connection is closed as an
+/// attack. With a lower value, a node that stalled briefly would close all its connections.
+pub const CONNECTION_CALLS_MAX: u32 = 1_024;
+/// Streams that the node resets for HTTP/2 protocol errors over a connection's lifetime, before it
+/// closes the connection (CVE-2019-9514).
+pub const CONNECTION_BROKEN_CALLS_MAX: usize = 1_024;
+/// Bytes held by calls and unread responses on all client connections, above which a connection
+/// that exceeds its share is closed (`transport::connection::send_buffer`). It is twice what
+/// `CALLS_MAX` calls and their responses need.
+pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Minimum bytes charged for a call and for each piece of a response: the size of tonic's message
+/// buffer.
+pub const CALL_BUFFER_BYTES: usize = 8 * 1024;
+/// HTTP/2 flow-control windows between peers, per stream and per connection.
+pub const HTTP2_STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
+/// The same windows on the client and operator ports. A stream's window fits four full batches, and
+/// a connection's fits four such streams.
+pub const PUBLIC_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
+pub const PUBLIC_CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+/// Backoff after a failed `accept`.
+pub const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// A new gRPC connection is closed unless it sends the HTTP/2 preface in this time.
+pub const HTTP2_PREFACE_WITHIN: Duration = Duration::from_secs(5);
+/// An idle connection is pinged after this long.
+pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
+/// The connection is closed if the ping is not acknowledged in this time.
+pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+// Peers
+
+/// Timeout for connecting to a peer. On a local network it takes a millisecond.
+pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// A peer connection is closed when data stays unacknowledged for this long (`TCP_USER_TIMEOUT`,
+/// RFC 5482), which allows two retransmissions on a local network. The same happens if the peer
+/// stalls for this long with a full receive buffer.
+pub const PEER_UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(1);
+/// Timeout for adding one member to a new cluster, which takes a connection and a small write. It
+/// is shorter than `CLI_ATTEMPT_TIMEOUT`.
+pub const JOIN_WITHIN: Duration = Duration::from_secs(2);
+/// Delay between the rounds in which a node requests an id, or asks the members for their cluster.
+pub const JOIN_RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+// Reads, lists and streaming responses
+
+/// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
+/// one slow read from blocking all others.
+pub const READ_THREADS: usize = 2;
+/// How many of those may read history pages for watches and audit exports at a time. A page of
+/// `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would delay every
+/// other read.
+pub const HISTORY_READ_THREADS: usize = 1;
+const _: () = assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
+/// Reads that may wait for a read thread. As many again may wait for the node to catch up. Further
+/// reads are shed.
+pub const READS_WAITING_MAX: usize = 4_096;
+/// Concurrent ledger scans and log exports. A tool runs one of each. A scan occupies one of the 512
+/// blocking threads, which log reads need too, and pins a ledger snapshot, which keeps old records
+/// on disk.
+pub const LONG_ANSWERS_MAX: usize = 8;
+/// Records of a scan or an export that are read ahead of the network.
+pub const LONG_ANSWER_RECORDS_AHEAD: usize = 64;
+/// How long a streaming response waits for its client to read more. The network may stall, and the
+/// client may be processing what it has received.
+pub const LONG_ANSWER_READ_WITHIN: Duration = Duration::from_secs(30);
+/// Concurrent event watches. Each buffers a few responses but pins no ledger state.
+pub const WATCHES_MAX: usize = 16;
+/// Log entries read ahead for a watch or an audit export: under 3 MiB even with full batches.
+pub const HISTORY_ENTRIES_AHEAD: usize = 8;
+/// Interval of progress messages on an idle watch.
+pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+/// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
+pub const PAGE_SIZE_MAX: u32 = 1_000;
+/// Page size of a request that sets none.
+pub const PAGE_SIZE_DEFAULT: u32 = 100;
+/// Records examined for one page, most of which a filter may skip. This takes a read thread some
+/// tens of milliseconds, or more if the filter looks up each record's order or refund.
+pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
+/// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
+/// files.
+pub const LISTS_KEPT_MAX: usize = 16;
+/// How long a list must be idle before a new list may evict it.
+pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
+/// How long a list's state is kept after its latest page was read.
+pub const LIST_KEPT_FOR: Duration = Duration::from_secs(60);
+/// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
+pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;
+/// Log entries in one read of an export.
+pub const EXPORT_ENTRIES_PAGE: usize = 256;
+/// Digests in one `ListDigests` response.
+pub const DIGESTS_LISTED_MAX: usize = 4_096;
+
+// Payment gateways
+
+/// Bytes in a webhook notification. Real ones have at most about 2,000.
+pub const WEBHOOK_BODY_BYTES_MAX: usize = 64 * 1024;
+/// Characters in the message of a webhook's response and log line. Text quoted from the
+/// notification is truncated to fit.
+pub const WEBHOOK_MESSAGE_CHARS_MAX: usize = 300;
+/// Time from a notification's headers to its response. Gateways require five seconds, and are
+/// promised two.
+pub const WEBHOOK_ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+/// Timeout of Midtrans' GET Status call: the part of the response time that the commit does not
+/// need.
+pub const MIDTRANS_STATUS_WITHIN: Duration = Duration::from_millis(800);
+/// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
+/// ones are shed and retried by the gateway.
+pub const WEBHOOK_NOTICES_MAX: usize = 512;
+/// Concurrent connections on the webhook port. It is twice the limit on notifications, so that a
+/// shed notification gets its rejection without waiting.
+pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * WEBHOOK_NOTICES_MAX;
+/// Time that a connection is given to send its notification while others wait for a slot. It is
+/// many times the network latency from a gateway.
+pub const WEBHOOK_KEPT_FOR: Duration = Duration::from_millis(500);
+/// Timeout for a notification's request headers, and for an idle connection.
+pub const WEBHOOK_HEAD_WITHIN: Duration = Duration::from_secs(5);
+/// Valid secrets per gateway: the old one and the new one during a rotation.
+pub const GATEWAY_SECRETS_MAX: usize = 2;
