@@ -3,6 +3,7 @@
 
 pub mod bit_flip;
 pub mod disk;
+mod ioctl;
 pub mod network;
 pub mod probe;
 pub mod resources;

@@ -28,7 +28,7 @@ use nix::sys::signal::{SigSet, Signal};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::host::disk;
+use crate::host::ioctl;
 use crate::host::undo::{self, Confirmed};
 use crate::limits;
 
@@ -153,7 +153,7 @@ impl Thaw {
             // Repeat, because the freeze itself may happen late.
             while waits.recv_timeout(at_most) == Err(RecvTimeoutError::Timeout) {
                 // The error cannot be reported here. The heal retries.
-                let _failed = disk::thaw(&at);
+                let _failed = ioctl::thaw(&at);
             }
             drop(mount);
         })?;

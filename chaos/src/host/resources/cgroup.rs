@@ -6,7 +6,6 @@
 //! to its nodes. The tool never enables a controller, so a version 2 group that does not already
 //! enable them for its children cannot be the parent.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -105,39 +104,6 @@ fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree>
     Some(Tree { version, at, root, controllers })
 }
 
-/// Finds the groups whose names start with `prefix`, in every hierarchy.
-///
-/// # Errors
-/// The mount table cannot be read.
-pub(super) fn groups_named(prefix: &str) -> io::Result<BTreeSet<PathBuf>> {
-    let mut found = BTreeSet::new();
-    for tree in trees()? {
-        collect(&tree.at, prefix, &mut found);
-    }
-    Ok(found)
-}
-
-/// Skips directories that vanish or are unreadable: they contain none of the tool's groups.
-fn collect(group: &Path, prefix: &str, found: &mut BTreeSet<PathBuf>) {
-    for entry in fs::read_dir(group).into_iter().flatten().flatten() {
-        if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            continue;
-        }
-        if entry.file_name().as_encoded_bytes().starts_with(prefix.as_bytes()) {
-            found.insert(entry.path());
-        }
-        collect(&entry.path(), prefix, found);
-    }
-}
-
-/// Returns whether the path lies inside a cgroup hierarchy.
-///
-/// # Errors
-/// The mount table cannot be read.
-pub(super) fn is_in_a_tree(group: &Path) -> io::Result<bool> {
-    Ok(trees()?.iter().any(|tree| group.starts_with(&tree.at) && group != tree.at))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -178,9 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn other_file_systems_have_no_groups() {
+    fn other_file_system_is_not_a_hierarchy() {
         assert_eq!(tree("ext4".into(), "/".into(), "/".into(), "rw,cpu,memory"), None);
-        assert!(!is_in_a_tree(Path::new("/tmp/drill-1")).unwrap() && !is_in_a_tree(Path::new("/")).unwrap());
-        assert_eq!(groups_named("no group is named so").unwrap(), BTreeSet::new());
     }
 }

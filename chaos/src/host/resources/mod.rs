@@ -12,15 +12,17 @@ pub mod probe;
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use nix::errno::Errno;
 
+use crate::host::undo::cgroup::remove;
 use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::Share;
 use cgroup::Version;
+
+pub use crate::host::undo::cgroup::{groups_of, is_in_a_group_of, remove_of};
 
 /// Accounting period of a CPU quota, in microseconds: the default of the kernel and of containers.
 const PERIOD_US: u64 = 100_000;
@@ -196,52 +198,6 @@ fn count(at: &Path, name: &str) -> anyhow::Result<u64> {
     number.with_context(|| format!("{} has no {name} counter", at.display()))
 }
 
-/// Removes a group. Returns whether it existed.
-fn remove(at: &Path) -> anyhow::Result<bool> {
-    match fs::remove_dir(at) {
-        Ok(()) => Ok(true),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error).with_context(|| format!("removing {}", at.display())),
-    }
-}
-
-/// Removes an empty group of the run in `folder`. Returns whether it existed.
-///
-/// # Errors
-/// The group does not belong to that run, or a process is still in it.
-pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
-    let name = at.file_name().unwrap_or_default().as_encoded_bytes();
-    let is_ours = name.starts_with(prefix(folder).as_bytes()) && cgroup::is_in_a_tree(at)?;
-    ensure!(is_ours, "it does not belong to {}", folder.display());
-    remove(at)
-}
-
-/// Returns the remaining groups of the run in `folder`.
-///
-/// # Errors
-/// The mount table cannot be read.
-pub fn groups_of(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
-    cgroup::groups_named(&prefix(folder))
-}
-
-/// Returns whether the process is in a group of the run in `folder`.
-#[must_use]
-pub fn is_in_a_group_of(folder: &Path, pid: u32) -> bool {
-    // The file is unreadable once the process has exited.
-    let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
-    names_a_group(&groups, &prefix(folder))
-}
-
-/// Parses `/proc/PID/cgroup` (cgroups(7)), where the third field of each line is a group's path.
-fn names_a_group(groups: &str, prefix: &str) -> bool {
-    let path = |line: &str| line.splitn(3, ':').nth(2).unwrap_or_default().to_owned();
-    groups.lines().any(|line| path(line).split('/').any(|name| name.starts_with(prefix)))
-}
-
-fn prefix(folder: &Path) -> String {
-    format!("{}-", name_of(folder))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -295,31 +251,5 @@ mod tests {
         assert_eq!((said("cpu.cfs_quota_us"), said("memory.limit_in_bytes")), ("-1".into(), "-1".into()));
         assert_eq!((group.times_short_of_memory().unwrap(), group.killed_for_memory().unwrap()), (17, 2));
         assert!(group.times_throttled().is_err(), "there is no cpu.stat");
-    }
-
-    #[test]
-    fn process_belongs_only_to_the_run_of_its_group() {
-        let groups = |group: &str| format!("4:memory:/jobs/{group}\n1:cpu:/\n0::/\n");
-        assert!(names_a_group(&groups("drill-0123456789-2"), "drill-0123456789-"));
-        assert!(names_a_group("0::/user.slice/drill-0123456789-2/below\n", "drill-0123456789-"));
-        assert!(!names_a_group(&groups("drill-9876543210-2"), "drill-0123456789-") && !names_a_group("", "drill-"));
-        assert!(!is_in_a_group_of(Path::new("/runs/none"), std::process::id()));
-    }
-
-    #[test]
-    fn groups_of_others_are_not_removed() {
-        let folder = tempfile::tempdir().unwrap();
-        let other = folder.path().join("other");
-        fs::create_dir(&other).unwrap();
-        let named_alike = folder.path().join(format!("{}-1", name_of(folder.path())));
-        fs::create_dir(&named_alike).unwrap();
-        for at in [&other, &named_alike] {
-            assert!(
-                remove_of(folder.path(), at).unwrap_err().to_string().contains("it does not belong to"),
-                "{}",
-                at.display()
-            );
-            assert!(at.is_dir());
-        }
     }
 }

@@ -5,8 +5,10 @@
 //! `stampede-chaos heal` does. All three read the same journal. [`scan`] inspects the machine
 //! instead, so it also finds changes that were never recorded.
 
+pub(super) mod cgroup;
 mod commands;
 mod journal;
+pub(super) mod mount;
 mod namespace;
 mod process;
 mod scan;
@@ -20,8 +22,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use serde::{Deserialize, Serialize};
 
-use crate::host::disk;
-use crate::host::resources;
+use crate::host::ioctl;
 use crate::limits;
 
 pub use commands::{Confirmed, Recall};
@@ -81,10 +82,10 @@ impl Undo {
             Self::Discard { at } => wiped_disk::discard(folder, at),
             Self::Thaw { at } | Self::Unmount { at } if !is_mounted(at)? => Ok(false),
             Self::Thaw { at } | Self::Unmount { at } if !at.starts_with(folder) => bail!("it is not in {}", folder.display()),
-            Self::Thaw { at } => Ok(disk::thaw(at).map(|()| true)?),
-            Self::Unmount { at } => disk::unmount(at),
+            Self::Thaw { at } => Ok(ioctl::thaw(at).map(|()| true)?),
+            Self::Unmount { at } => mount::unmount(at),
             Self::Namespaces { link } => namespace::wait_empty(link, limits::KILL_DEADLINE).map(|()| false),
-            Self::Group { at } => resources::remove_of(folder, at),
+            Self::Group { at } => cgroup::remove_of(folder, at),
             Self::Recall(recall) => {
                 recall.carry_out()?;
                 // Unlike the other steps, a command cannot tell whether it is still needed, so

@@ -9,8 +9,7 @@ use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-use super::{name_of, namespace, wiped_disk};
-use crate::host::resources;
+use super::{cgroup, name_of, namespace, wiped_disk};
 
 /// Lists the leftovers of the run in `folder`. The watchdog, which exits by itself, is not counted.
 ///
@@ -28,7 +27,7 @@ pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
     let processes = processes_of(&folder)?.into_iter().map(|pid| format!("process {pid}"));
     let namespaces = namespace::within(&name_of(&folder))?;
     let namespaces = namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
-    let groups = resources::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
+    let groups = cgroup::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
     let emptied = wiped_disk::half_gone(&folder)?.into_iter().map(|at| format!("the remains of a lost disk, {}", at.display()));
     Ok(mounts.chain(loops).chain(processes).chain(emptied).chain(namespaces).chain(groups).collect())
 }
@@ -149,7 +148,7 @@ fn names(folder: &Path, command_line: &[u8]) -> bool {
 /// It names the folder, works in it, or is in a network namespace or a control group of the run.
 pub(super) fn is_of(folder: &Path, pid: u32) -> bool {
     names(folder, &command_line(pid))
-        || resources::is_in_a_group_of(folder, pid)
+        || cgroup::is_in_a_group_of(folder, pid)
         || works_in(folder, pid)
         || namespace::sees(pid, &name_of(folder))
 }

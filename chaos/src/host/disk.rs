@@ -8,12 +8,9 @@
 //! A process that writes to a frozen file system cannot be killed, so the watchdog also thaws it,
 //! even if this process dies.
 
-mod ioctl;
-
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -22,13 +19,15 @@ use nix::errno::Errno;
 use nix::fcntl::posix_fallocate;
 use nix::sys::statvfs::statvfs;
 
+use crate::host::ioctl::{self, Kept};
 use crate::host::probe;
-use crate::host::undo::{self, Journal, Undo};
+use crate::host::undo::mount::command;
+use crate::host::undo::{Journal, Undo};
 use crate::host::watchdog::Watchdog;
 use crate::limits;
-use ioctl::Kept;
 
-pub use ioctl::thaw;
+pub use crate::host::ioctl::thaw;
+pub use crate::host::undo::mount::unmount;
 
 pub struct Disk {
     image: PathBuf,
@@ -244,45 +243,4 @@ pub fn probe(runs: &Path, tool: &Path) -> anyhow::Result<()> {
         disk.thaw()?;
         disk.cut_power()
     })
-}
-
-/// Unmounts `at`. Returns whether it was mounted and this call unmounted it.
-///
-/// # Errors
-/// The file system is still in use, or the mount point cannot be recreated.
-pub fn unmount(at: &Path) -> anyhow::Result<bool> {
-    if !undo::is_mounted(at)? {
-        return Ok(false);
-    }
-    let unmounted = command("umount", &[&at]);
-    // The tool and the watchdog may unmount concurrently, and then one of them fails.
-    if unmounted.is_err() && !undo::is_mounted(at)? {
-        return Ok(false);
-    }
-    unmounted?;
-    unmount_copies(at).with_context(|| format!("recreating the mount point {}", at.display()))?;
-    Ok(true)
-}
-
-/// Removes copies of the mount. A mount namespace created in the meantime (a container, or a
-/// service with a private `/tmp`) has a copy, which keeps the file system and its loop device
-/// alive. Removing the mount point removes all copies (`mount_namespaces(7)`).
-fn unmount_copies(at: &Path) -> io::Result<()> {
-    match std::fs::remove_dir(at) {
-        // Files under the mount point are not the tool's to remove. A remaining copy is reported as
-        // a leftover loop device.
-        Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(()),
-        removed => removed.and_then(|()| std::fs::create_dir(at)),
-    }
-}
-
-fn command(program: &str, arguments: &[&dyn AsRef<std::ffi::OsStr>]) -> anyhow::Result<()> {
-    let output = Command::new(program)
-        .args(arguments.iter().map(|argument| (*argument).as_ref()))
-        .stdin(Stdio::null())
-        .output()
-        .with_context(|| format!("starting {program}"))?;
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{program}: {} ({})", stderr.trim(), output.status);
-    Ok(())
 }
