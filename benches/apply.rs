@@ -1,5 +1,7 @@
-//! `make bench`: how many commands a second one node's ledger applies, with no network and no consensus around it. Every node
-//! applies every command, so on one machine with three nodes this is paid three times.
+//! Benchmark of ledger apply throughput (`make bench`): commands per second on one node, without
+//! network or consensus.
+//!
+//! Every node applies every command, so three nodes on one machine pay this cost three times.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +18,8 @@ const PAYMENT_WINDOW_MS: i64 = 3_600_000;
 const WINDOW: Duration = Duration::from_secs(5);
 
 fn main() {
-    // `cargo bench` alone says so; `cargo test` runs this too, with no wish to measure.
+    // Only `cargo bench` passes this flag. `cargo test` also runs this target, and must not
+    // measure.
     if !std::env::args().any(|argument| argument == "--bench") {
         return;
     }
@@ -24,7 +27,7 @@ fn main() {
     for (label, order_id) in [("time-ordered ids", Uuid::now_v7 as fn() -> Uuid), ("random ids", random_id)] {
         for commands in [16, 1_000] {
             let per_second = applied_per_second(commands, order_id);
-            println!("{:42} {per_second:>12.0}", format!("{commands} commands in an entry, {label}"));
+            println!("{:42} {per_second:>12.0}", format!("{commands} commands per entry, {label}"));
         }
     }
 }
@@ -46,7 +49,8 @@ fn applied_per_second(commands: u32, order_id: fn() -> Uuid) -> f64 {
             let (orders, payments) = orders_and_payments(commands, order_id);
             let (orders, payments) = (vec![entry(index, orders)], vec![entry(index + 1, payments)]);
             let started = Instant::now();
-            // One after the other, as buyers do: a payment finds its order in the ledger, not in its own batch.
+            // Apply them separately, as with real buyers, so that a payment reads its order from
+            // the ledger and not from its own batch.
             ledger.apply(orders).await.expect("applied");
             ledger.apply(payments).await.expect("applied");
             spent += started.elapsed();

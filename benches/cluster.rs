@@ -1,8 +1,9 @@
-//! `make bench`: what three nodes with fsync on, and the client, reach on this machine.
+//! Cluster benchmark (`make bench`): three nodes with fsync on, and the client, on this machine.
 //!
-//! An order is PlaceOrder, then RecordPayment, each acknowledged by a majority on disk. Every figure is of one run on one
-//! machine; compare only figures of the same run. Nothing here fails for being slow; it does for a payment that was turned away, and
-//! where there is nothing to measure, as without a leader.
+//! An order is PlaceOrder followed by RecordPayment, each durable on a majority. Every result comes
+//! from one run on one machine, so compare only results of the same run. The benchmark never fails
+//! for being slow. It fails if a payment is shed, or if it cannot measure, for example without a
+//! leader.
 
 // A failed unwrap is a failed test.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
@@ -23,7 +24,8 @@ use support::restarts;
 use support::scrape::scrape;
 use support::unsent::was_never_sent;
 
-/// As the nodes have: the client shares their cores, and should take as little of them as it can.
+/// The same allocator as the nodes: the client shares their cores, and should use as little CPU as
+/// possible.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -35,7 +37,8 @@ const HANDOVERS: usize = 10;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    // `cargo bench` alone says so; `cargo test` runs this too, with no wish to measure.
+    // Only `cargo bench` passes this flag. `cargo test` also runs this target, and must not
+    // measure.
     if !std::env::args().any(|argument| argument == "--bench") {
         return ExitCode::SUCCESS;
     }
@@ -51,7 +54,7 @@ async fn main() -> ExitCode {
 async fn measure() -> Result<(), Failed> {
     let mut cluster = Cluster::start().await;
     println!("three nodes and the client on {} cores, fsync on\n", std::thread::available_parallelism().map_or(0, usize::from));
-    // Names of parts: `make bench BENCH="batches failover"`; none is all of them.
+    // Select parts with `make bench BENCH="batches failover"`. The default is all of them.
     let names: Vec<_> = std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
     let wanted = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
     if wanted("scrape") {
@@ -88,7 +91,7 @@ fn print_throughput_header(what: &str) {
 }
 
 async fn unary(cluster: &Cluster) -> Result<(), Failed> {
-    print_throughput_header("one order a call");
+    print_throughput_header("one order per request");
     for in_flight in [1, 16, 64, 256] {
         let leader = cluster.leader().await;
         let channels = load::channels(&cluster.client_address(leader), 8).await;
@@ -100,7 +103,7 @@ async fn unary(cluster: &Cluster) -> Result<(), Failed> {
 }
 
 async fn batches(cluster: &Cluster) -> Result<(), Failed> {
-    print_throughput_header("many orders a call");
+    print_throughput_header("many orders per request");
     for (callers, commands) in [(2, 100), (2, 1_000), (4, 1_000)] {
         let leader = cluster.leader().await;
         let channels = load::channels(&cluster.client_address(leader), 2).await;
@@ -117,12 +120,13 @@ async fn batches(cluster: &Cluster) -> Result<(), Failed> {
 
 fn memory(cluster: &Cluster) {
     for node in cluster.nodes() {
-        println!("node {node}: at most {} MiB resident", cluster.resident_mib_max(node));
+        println!("node {node}: peak resident memory {} MiB", cluster.resident_mib_max(node));
     }
     println!();
 }
 
-/// Buys without pause at any node that answers, and keeps the times of the acknowledgements.
+/// Places orders continuously at any node that responds, and records the gaps between
+/// acknowledgements.
 struct Acknowledgements {
     stop: Arc<AtomicBool>,
     /// Nanoseconds since `start` of the last acknowledgement, and the longest gap since the last reset.
@@ -133,7 +137,7 @@ struct Acknowledgements {
 }
 
 impl Acknowledgements {
-    /// Each attempt may take so long before the next node is asked.
+    /// Timeout of one attempt, after which the next node is tried.
     const ATTEMPT: Duration = Duration::from_millis(250);
     const WORKERS: usize = 32;
 
@@ -164,10 +168,11 @@ impl Acknowledgements {
                             longest.fetch_max(gap, Ordering::Relaxed);
                             break;
                         }
-                        // A node that is down takes no connection: nothing was sent, and nobody was let down.
+                        // A stopped node accepts no connection. Nothing was sent, so this is not a
+                        // failed request.
                         if !matches!(&answer, Ok(Err(status)) if was_never_sent(status)) {
                             not_ok.fetch_add(1, Ordering::Relaxed);
-                            eprintln!("let down by node {}: {answer:?}", at + 1);
+                            eprintln!("request failed at node {}: {answer:?}", at + 1);
                         }
                         at = (at + 1) % clients.len();
                         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -234,7 +239,7 @@ async fn handover(cluster: &mut Cluster) {
     }
     acknowledged.stop().await;
     print_pauses("SIGTERM of the leader", &mut pauses);
-    println!("{:24} calls refused or unknown: {failed}", "");
+    println!("{:24} requests rejected or with unknown outcome: {failed}", "");
 }
 
 fn print_pauses(what: &str, pauses: &mut [f64]) {

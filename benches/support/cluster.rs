@@ -99,7 +99,7 @@ impl Cluster {
         let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
             .args(["node", "--config"])
             .arg(self.config_file(node))
-            // As the unit and the image have it.
+            // The same setting as in the systemd unit and the container image.
             .env("MIMALLOC_PURGE_DELAY", "60000")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -167,10 +167,10 @@ impl Cluster {
         let signalled = Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill is there");
         assert!(signalled.success());
         let status = tokio::task::spawn_blocking(move || child.wait()).await.expect("join").expect("wait");
-        assert!(status.success(), "node {node} ended with {status}");
+        assert!(status.success(), "node {node} exited with {status}");
     }
 
-    /// What a load balancer waits for.
+    /// Waits for `/readyz`, as a load balancer would.
     pub async fn until_ready(&self, node: u64) {
         let is_ready = async || get(&self.metrics_address(node), "/readyz").await.is_some();
         self.until(&format!("node {node} is ready"), is_ready).await;
@@ -187,7 +187,7 @@ impl Cluster {
         self.processes[index(node)].as_ref().expect("it runs").id()
     }
 
-    /// The most that its process has had.
+    /// Returns the peak resident memory of the node's process.
     pub fn resident_mib_max(&self, node: u64) -> u64 {
         let Some(child) = &self.processes[index(node)] else { return 0 };
         let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();

@@ -1,14 +1,14 @@
-//! Why a benchmark ends without its figures, each on one line.
+//! Errors that end a benchmark without results.
 
 use tonic::{Code, Status};
 
 #[derive(Debug, thiserror::Error)]
 pub enum Failed {
-    #[error("the cluster lost its leader during the benchmark, as when the disk stands still for a second: {what}: {cause}")]
+    #[error("the cluster lost its leader during the benchmark (a disk stall of one second can cause this): {what}: {cause}")]
     LeaderLost { what: &'static str, cause: String },
     #[error("{what} failed during the benchmark: {cause}")]
     Call { what: &'static str, cause: String },
-    #[error("{count} payments were turned away under overload, where only new orders may be")]
+    #[error("{count} payments were shed under overload, but only new orders may be shed")]
     PaymentsShed { count: u64 },
 }
 
@@ -17,7 +17,7 @@ impl Failed {
         Self::of(what, status.code(), format!("{:?} {}", status.code(), status.message()))
     }
 
-    /// `cause`: for people.
+    /// `cause` is a description for the reader.
     pub fn of(what: &'static str, code: Code, cause: String) -> Self {
         match code {
             Code::Unavailable => Self::LeaderLost { what, cause },

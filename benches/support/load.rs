@@ -54,7 +54,7 @@ impl Buyer {
     }
 }
 
-/// What a window saw.
+/// Results of one measurement window.
 pub struct Window {
     orders: u64,
     length: Duration,
@@ -161,7 +161,8 @@ pub async fn batches(channels: &[Channel], callers: usize, size: usize, length: 
     .await
 }
 
-/// The same over `streams` streams, with `in_flight` requests of `size` commands under way on each.
+/// Like [`batches`], but over `streams` streams, each with `in_flight` concurrent requests of
+/// `size` commands.
 pub async fn streams(
     channels: &[Channel],
     streams: usize,
@@ -189,7 +190,7 @@ pub async fn streams(
     .await
 }
 
-/// One stream and those who wait for its answers.
+/// One stream, and the callers that are waiting for its responses.
 #[derive(Clone)]
 struct Lane {
     requests: mpsc::Sender<v1::SubmitBatchRequest>,
@@ -210,7 +211,7 @@ impl Lane {
                 // Nobody waits at the end of a window.
                 let _ = asked.send(answer);
             }
-            // Whoever still waits is told that the stream has ended.
+            // Dropping the senders tells the remaining callers that the stream has ended.
             waiting.lock().expect("no panic").clear();
         });
         Ok(lane)

@@ -1,12 +1,14 @@
-//! Three times the load that the cluster can serve: what it issues then, as a share of its peak (G10).
+//! Overload benchmark: goodput at three times the cluster's capacity, as a share of its peak (G10).
 //!
-//! The peak is that of callers who wait for their answers, measured before and after each rush: a ledger that grows gets slower, and
-//! the machine is noisy, so the peak of the time between is taken to be the mean of the two. One ratio of one rush may be off by a
-//! tenth; the median of several rounds stands. The nodes have one core and the client the others: whoever comes too often must cost
-//! the nodes something, but not take their processor away.
+//! The peak is measured with closed-loop clients before and after each rush. A growing ledger gets
+//! slower and the machine is noisy, so the mean of the two is used. The ratio of one rush may be
+//! off by a tenth, so the result is the median of several rounds. The nodes have one core and the
+//! client has the others: excess requests must cost the nodes something, but generating them must
+//! not take the nodes' CPU.
 //!
-//! Each rush has a new cluster. On one that grew, single windows, peak or rush, lost a third and more: presumably to merges of tables,
-//! three at once on one core. What a large ledger does under a rush is thus not measured here.
+//! Each rush uses a new cluster. With a large ledger, single windows of either kind lose a third or
+//! more, presumably to three concurrent compactions on one core. This benchmark therefore does not
+//! measure a large ledger under overload.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -21,23 +23,24 @@ use super::rush::{Manners, PORTALS, Rush, rush};
 /// Rushes of each kind of portal.
 const ROUNDS: usize = 5;
 const GATEWAY_CONNECTIONS: usize = 8;
-/// Of the peak: nearly as many as are let in. Fewer make smaller log entries than a rush does, and find too little.
+/// Concurrency for measuring the peak: close to the admission limit. Fewer callers produce smaller
+/// log entries than a rush does, and underestimate the peak.
 const CALLERS: usize = 512;
 /// A node that touches its memory for the first time is below its peak.
 const WARM_UP: Duration = Duration::from_secs(3);
 const PEAK_WINDOW: Duration = Duration::from_secs(6);
-/// Long enough for a steady state behind the moment in which the queues fill up.
+/// Long enough to reach a steady state after the queues fill up.
 const RUSH_WINDOW: Duration = Duration::from_secs(12);
 const TIMES_THE_PEAK: f64 = 3.0;
-/// Of the peak, in percent.
+/// Target goodput, in percent of the peak.
 const GOODPUT_ASKED_PERCENT: f64 = 90.0;
 
 /// # Errors
-/// A payment was turned away, or the cluster could not be measured.
+/// A payment was shed, or the cluster could not be measured.
 pub async fn overload() -> Result<(), Failed> {
     let last = std::thread::available_parallelism().map_or(0, |cores| cores.get() - 1);
     if last == 0 || !pin(std::process::id(), &format!("0-{last}")) {
-        println!("overload: left out, taskset gives nodes and client no cores of their own\n");
+        println!("overload: skipped, because taskset cannot give the nodes and the client separate cores\n");
         return Ok(());
     }
     let (mut held_back, mut deaf) = (Vec::new(), Vec::new());
@@ -55,7 +58,7 @@ pub async fn overload() -> Result<(), Failed> {
     Ok(())
 }
 
-/// What was issued, in percent of the peak.
+/// Returns the goodput in percent of the peak.
 async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
     let leader = cluster.leader().await;
     let address = cluster.client_address(leader);
@@ -67,11 +70,11 @@ async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
     let seen = rush(&address, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
     let busy = begun.busy_percents();
     let after = peak(&portals).await?;
-    println!("peak {before:.0} orders/s before, {after:.0} after; {TIMES_THE_PEAK} times that offered:");
+    println!("peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} times the peak:");
     let percent = told(manners, f64::midpoint(before, after), &seen);
-    println!("  cores were busy {busy:?} % of the time, the nodes' first");
+    println!("  CPU use per core: {busy:?} % (the nodes' core is first)");
     println!(
-        "  node {leader} led before, with {} MiB at most; node {} leads now",
+        "  node {leader} was the leader, with a peak of {} MiB; node {} is the leader now",
         cluster.resident_mib_max(leader),
         cluster.leader().await
     );
@@ -86,14 +89,14 @@ async fn peak(portals: &[Channel]) -> Result<f64, Failed> {
     load::unary(portals, CALLERS, PEAK_WINDOW).await.map(|window| window.orders_per_second())
 }
 
-/// What was issued, in percent of the peak.
+/// Prints the results of a rush, and returns the goodput in percent of the peak.
 fn told(manners: Manners, peak: f64, seen: &Rush) -> f64 {
     let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     let goodput = *seen.goodput.lock().expect("no panic");
     let percent = 100.0 * goodput / peak;
     println!("portals {manners:?}: {goodput:.0} orders/s issued ({percent:.0} %)");
     println!(
-        "  turned away: {} new orders, {} payments; held back by their portals: {}; failed: {}",
+        "  shed: {} new orders, {} payments; held back by their portals: {}; failed: {}",
         of(&seen.orders_shed),
         of(&seen.payments_shed),
         of(&seen.held_back),
@@ -106,11 +109,12 @@ fn print_median(who: &str, percents: &mut [f64]) {
     percents.sort_by(f64::total_cmp);
     let (least, median, most) = (percents[0], percents[percents.len() / 2], percents[percents.len() - 1]);
     println!(
-        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); {GOODPUT_ASKED_PERCENT:.0} % is asked for"
+        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); the target is {GOODPUT_ASKED_PERCENT:.0} %"
     );
 }
 
-/// Ticks of each core since the machine was started: idle, and all. A client whose core is full measures itself.
+/// Idle and total ticks of each core since boot. If the client's core is saturated, the benchmark
+/// measures the client.
 struct CoreTimes(Vec<(u64, u64)>);
 
 impl CoreTimes {
@@ -124,7 +128,7 @@ impl CoreTimes {
         Self(stat.lines().skip(1).take_while(|line| line.starts_with("cpu")).map(of_core).collect())
     }
 
-    /// Since then.
+    /// Returns each core's utilisation since this sample.
     fn busy_percents(&self) -> Vec<u64> {
         self.0
             .iter()

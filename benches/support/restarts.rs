@@ -1,7 +1,9 @@
-//! What buyers feel of a rolling restart, beside what they feel of a hand-over; and how soon a node with a large ledger is back.
+//! Restart benchmarks: client latency during a rolling restart, compared with a leadership
+//! transfer, and the recovery time of a node with a large ledger.
 //!
-//! The nodes share two cores and a disk here, as those of no real cluster do, and any process that starts or ends holds up all others. So
-//! the hand-over is measured twice: on a quiet machine, and while another cluster on it, an idle one, is restarted at the same pace.
+//! Unlike in a real cluster, the nodes here share two cores and a disk, so any process that starts
+//! or exits delays the others. The transfer is therefore measured twice: on a quiet machine, and
+//! while a second, idle cluster is restarted at the same pace.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -22,9 +24,9 @@ use super::load::{self, Buyer};
 use super::unsent::was_never_sent;
 
 const ROUNDS: usize = 10;
-/// Between two buyers, whatever became of those before: 500 a second.
+/// Interval between arrivals, regardless of earlier requests: 500 per second.
 const ARRIVAL: Duration = Duration::from_millis(2);
-/// Buyers who come so long after the beginning of a step count for it.
+/// Requests that arrive within this time after a step begins are attributed to it.
 const FELT_FOR: Duration = Duration::from_secs(1);
 const LARGE_LEDGER_ORDERS: u64 = 1_000_000;
 const STARTS: usize = 5;
@@ -40,7 +42,7 @@ enum Step {
     Start,
 }
 
-/// It is not told of a stop: it finds the port closed.
+/// A load balancer that is not told about shutdowns, and only finds the port closed.
 struct Balancer {
     nodes: Vec<(u64, Channel)>,
     /// The node that has ended and is not ready again; 0: none.
@@ -49,7 +51,7 @@ struct Balancer {
 }
 
 impl Balancer {
-    /// When each buyer came, and how long they waited.
+    /// Returns the arrival time and latency of each request.
     async fn sell(self: Arc<Self>) -> Result<Vec<(Instant, Duration)>, Failed> {
         let (mut arrivals, mut buyers) = (interval(ARRIVAL), JoinSet::new());
         while !self.is_over.load(Ordering::Relaxed) {
@@ -72,7 +74,7 @@ impl Balancer {
                 Err(status) => return Err(Failed::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
             }
         }
-        Err(Failed::Call { what: "an order", cause: "no node took it".to_owned() })
+        Err(Failed::Call { what: "an order", cause: "no node accepted it".to_owned() })
     }
 }
 
@@ -135,13 +137,13 @@ async fn felt(step: impl Future) -> Range<Instant> {
 }
 
 fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)]) {
-    println!("{ROUNDS} rolling restarts, {} calls, none failed", buyers.len());
+    println!("{ROUNDS} rolling restarts, {} requests, none failed", buyers.len());
     println!("{:34} {:>9} {:>9} {:>9}", "in the second after", "p50", "p99", "max");
     for (what, wanted) in [
         ("nothing", &[Step::Nothing][..]),
-        ("a hand-over", &[Step::HandOver]),
-        ("nothing, beside other restarts", &[Step::NothingBeside]),
-        ("a hand-over, beside those", &[Step::HandOverBeside]),
+        ("a leadership transfer", &[Step::HandOver]),
+        ("nothing, with other restarts", &[Step::NothingBeside]),
+        ("a transfer, with other restarts", &[Step::HandOverBeside]),
         ("any step of a rolling restart", &[Step::StopLeader, Step::StopFollower, Step::Start]),
         ("  SIGTERM of the leader", &[Step::StopLeader]),
         ("  SIGTERM of a follower", &[Step::StopFollower]),
@@ -157,8 +159,9 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
     println!();
 }
 
-/// From the start of its process until it is ready and has answered a linearizable read of the one order that it missed. The machine
-/// was not started anew: its files are in the page cache.
+/// Measures the time from process start until the node is ready and has served a linearizable read
+/// of the one order that it missed. The machine is not rebooted, so the node's files are in the
+/// page cache.
 ///
 /// # Errors
 /// A call failed.
@@ -188,7 +191,7 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> 
         }
         took.sort_unstable();
         println!(
-            "after {how} with up to {orders} orders a node serves in {:.2?} (median), {:.2?} at most",
+            "after {how} with up to {orders} orders, a node serves again in {:.2?} (median), {:.2?} (maximum)",
             took[STARTS / 2],
             took[STARTS - 1]
         );
@@ -196,7 +199,7 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> 
     Ok(())
 }
 
-/// Orders that are issued then, all in all.
+/// Sells for one second, and returns the total number of issued orders.
 async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, Failed> {
     let leader = cluster.leader().await;
     load::batches(&load::channels(&cluster.client_address(leader), 1).await, 1, 1_000, Duration::from_secs(1)).await?;

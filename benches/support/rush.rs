@@ -1,7 +1,8 @@
-//! Buyers who come whether or not those before them were served.
+//! Open-loop load: buyers arrive whether or not earlier ones were served.
 //!
-//! Their orders go straight over HTTP/2. tonic's client takes several times as long for a refused call as the node does: with it one core
-//! could not offer three times what another serves, and what was measured was the client.
+//! Orders are sent directly over HTTP/2. For a rejected request, tonic's client uses several times
+//! as much CPU as the node, so one core could not offer three times what another serves, and the
+//! benchmark would measure the client.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -21,35 +22,36 @@ use tonic_types::StatusExt;
 
 use super::load::Buyer;
 
-/// Each with a connection: more than HTTP/2 alone would hold back.
+/// Number of portals, each with one connection: enough that HTTP/2's stream limit alone does not
+/// throttle them.
 pub const PORTALS: usize = 32;
 
-/// What became of buyers who came faster than they could be served.
+/// Outcomes of the buyers in one rush.
 #[derive(Default)]
 pub struct Rush {
     pub issued: AtomicU64,
-    /// Who found their portal waiting, as it had been told to, and left.
+    /// Buyers who left because their portal was backing off.
     pub held_back: AtomicU64,
-    /// New orders, and confirmations of money, that were turned away as too much.
+    /// New orders, and payments, that were shed.
     pub orders_shed: AtomicU64,
     pub payments_shed: AtomicU64,
     /// Anything else, such as a deadline.
     pub failed: AtomicU64,
-    /// Orders issued a second between the first quarter of the arrivals and their end: while the queue fills up, and while it runs
-    /// empty, there is less to issue.
+    /// Orders issued per second during the last three quarters of the arrivals. This excludes the
+    /// filling and draining of the queue, when there is less to issue.
     pub goodput: Mutex<f64>,
 }
 
-/// What portals make of `RetryInfo`.
+/// How portals respond to `RetryInfo`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Manners {
-    /// A portal that was turned away sends no new order before the time that it was told.
+    /// After a rejection, the portal sends no new order until the retry delay has passed.
     HoldsBack,
-    /// Whatever it is told, every order is sent.
+    /// The portal ignores the delay and sends every order.
     Deaf,
 }
 
-/// Whether a portal sends new orders (a circuit breaker, as in Nygard, *Release It!*).
+/// Circuit breaker that decides whether a portal sends new orders (Nygard, *Release It!*).
 enum Door {
     Open,
     ClosedUntil(Instant),
@@ -73,12 +75,12 @@ impl Portal {
         Self { connection, door: Arc::new(Mutex::new(Door::Open)), manners }
     }
 
-    /// The headers of the answer that have its status.
+    /// Places an order, and returns the response headers or trailers that carry its status.
     async fn place(&self, order: &PlaceOrderRequest) -> Result<HeaderMap, h2::Error> {
         let call = Request::post("http://node/stampede.v1.IssuanceService/PlaceOrder");
         let call = call.header("content-type", "application/grpc").header("te", "trailers").body(()).expect("valid");
         let (answer, mut body) = self.connection.clone().ready().await?.send_request(call, false)?;
-        // Not compressed, and so long.
+        // gRPC framing: the compression flag, then the length.
         body.send_data([&[0][..], &(order.encoded_len() as u32).to_be_bytes(), &order.encode_to_vec()].concat().into(), true)?;
         let (head, mut rest) = answer.await?.into_parts();
         while let Some(piece) = rest.data().await {
@@ -113,9 +115,9 @@ impl Portal {
     }
 }
 
-/// Buyers who come at `per_second`, whether or not those before them were served. One who is turned away leaves; one whose order
-/// is placed pays until the payment is taken: over the connections of the payment gateway, which are not the portals'. Ends when
-/// the last has left.
+/// Generates `per_second` buyers, whether or not earlier ones were served. A buyer whose order is
+/// shed leaves. A buyer whose order is placed retries the payment until it is accepted, over the
+/// gateway's connections and not the portals'. Returns when all have finished.
 pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: Duration, manners: Manners) -> Arc<Rush> {
     const TICK: Duration = Duration::from_millis(5);
     let portals = join_all((0..PORTALS).map(|_| Portal::open(address, manners))).await;

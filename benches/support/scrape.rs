@@ -1,4 +1,4 @@
-//! What it costs a node to be scraped.
+//! Benchmark of the cost of a `/metrics` scrape.
 
 use std::time::Instant;
 
@@ -26,7 +26,7 @@ pub async fn scrape(cluster: &Cluster) {
     );
 }
 
-/// The body of an answer with 200.
+/// Returns the body of the response if its status is 200.
 pub async fn get(address: &str, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect(address).await.ok()?;
     // 1.0: the answer ends with its connection.

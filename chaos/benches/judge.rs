@@ -1,7 +1,8 @@
-//! `make bench`: how long the judge takes for ten million calls, and how much memory.
+//! Benchmark of the checker (`make bench`): time and memory for ten million calls.
 //!
-//! The run is made first, by a process of its own, and kept if `JUDGE_BENCH_RUN` names a folder for it; then it is judged by another,
-//! whose peak of memory the kernel tells. `JUDGE_BENCH_CALLS` asks for more calls or fewer.
+//! One process generates the run, which is kept if `JUDGE_BENCH_RUN` names a folder. A second
+//! process checks it, and the kernel reports that process's peak memory. `JUDGE_BENCH_CALLS` sets
+//! the number of calls.
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
 
@@ -17,17 +18,18 @@ use stampede_chaos::checks::verdict::{JudgingMs, Ruling};
 use stampede_chaos::history::RunFolder;
 use stampede_chaos::run::recheck::recheck;
 
-/// As the tool itself.
+/// The same allocator as the tool.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const CALLS: u32 = 10_000_000;
-/// Of ten orders in the rush of 2024, place, pay, what is repeated, asked and done later: `casn2024-leader-kill` makes as many.
+/// Calls per ten orders in `casn2024-leader-kill`, including payments, retries, reads and
+/// follow-ups.
 const CALLS_OF_TEN_ORDERS: u32 = 30;
-/// Who tries everything makes eight calls, the others two: together, the mix of that scenario.
+/// Share of buyers that make two calls; the others make eight. This gives that scenario's mix.
 const PLAIN_PERCENT: u32 = 84;
 const PER_ROUND: usize = 32;
-/// Looks of the auditor and of the clerk in a run.
+/// Number of auditor and clerk rounds in a run.
 const AUDITS: usize = 60;
 
 fn main() {
@@ -69,16 +71,16 @@ fn judge(folder: &Path) {
     let started = Instant::now();
     let verdict = recheck(&run).unwrap();
     println!("judged   {} calls, a history of {bytes} bytes", verdict.calls.total);
-    println!("took     {:.1} s, the reports among it", started.elapsed().as_secs_f64());
+    println!("took     {:.1} s, including the reports", started.elapsed().as_secs_f64());
     let JudgingMs { reading, replaying, lots, whole } = verdict.judging_ms;
     println!(
-        "of them  {reading} ms to read and sort, {replaying} to replay the log, {lots} for the lots, {whole} for the whole"
+        "of them  {reading} ms to read and sort, {replaying} to replay the log, {lots} for the shards, {whole} for the whole-run checks"
     );
-    println!("memory   {} MiB at the peak", peak_kib() / 1024);
+    println!("memory   {} MiB peak", peak_kib() / 1024);
     assert_eq!(verdict.verdict, Ruling::Held, "{:?}", verdict.invariants);
 }
 
-/// The most that this process ever held.
+/// Returns the peak resident memory of this process.
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();

@@ -1,9 +1,10 @@
-//! The alerts of `cluster-config/monitoring` against nodes that are killed and a Prometheus that runs: they go pending, fire and
-//! clear, the right ones and no other.
+//! Alerts of `cluster-config/monitoring`, tested with killed nodes and a real Prometheus: exactly
+//! the expected alerts become pending, fire and clear.
 //!
-//! Prometheus reads copies of the rules in which every `for:` is [`FOR`], and scrapes and evaluates several times a second. What the
-//! alerts ask is as in the originals, so that those over many minutes (budgets, stock) cannot fire in a short test: promtool tests
-//! them. Needs Debian's `prometheus` (`make prometheus`).
+//! Prometheus loads copies of the rules in which every `for:` is [`FOR`], and scrapes and evaluates
+//! several times a second. The expressions are unchanged, so alerts over long windows (error
+//! budgets, stock) cannot fire in a short test; promtool tests those. Needs Debian's `prometheus`
+//! (`make prometheus`).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,10 +18,12 @@ use serde_json::Value;
 use crate::harness::{Cluster, free_port, until};
 use crate::support::skip;
 
-/// In place of the alerts' minutes: long enough to be seen pending, also by a machine that does much else.
+/// Replaces each alert's `for:` duration. Long enough to observe the pending state on a busy
+/// machine.
 const FOR: &str = "5s";
 
-/// What a node that is lost, or holds another ledger, has to do with. Others may tell of the machine that the test runs on.
+/// Alerts about a lost node or a diverged ledger. Other alerts may fire because of the test
+/// machine.
 const WATCHED: [&str; 10] = [
     "StampedeMembersDown",
     "StampedeInsufficientMembers",
@@ -34,7 +37,7 @@ const WATCHED: [&str; 10] = [
     "StampedeLedgersDisagree",
 ];
 
-/// Without one a test says so and shows nothing; on a machine that is there to test (`CI=true`) that is a failure.
+/// Returns whether Prometheus is installed. If not, the test is skipped, or fails with `CI=true`.
 pub(crate) fn has_prometheus() -> bool {
     let Err(error) = Command::new("prometheus").arg("--version").output() else { return true };
     skip(&format!("prometheus (`make prometheus` installs it): {error}"));
@@ -82,10 +85,10 @@ impl Prometheus {
         Self { process: command.spawn().unwrap(), port, folder }
     }
 
-    /// `data` of an answer of its API; none while it does not answer.
+    /// Returns the `data` of an API response, or `None` while Prometheus does not respond.
     fn ask(&self, path: &str) -> Option<Value> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
-        // 1.0: the answer comes in one piece.
+        // HTTP/1.0, so that the response is not chunked.
         write!(stream, "GET /api/v1/{path} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
@@ -107,13 +110,14 @@ impl Prometheus {
         self.alerts().into_iter().filter(|(_, state)| state == "firing").map(|(name, _)| name).collect()
     }
 
-    /// Until exactly these fire, beside the watchdog, which says that rules are evaluated.
+    /// Waits until exactly these alerts fire, plus the watchdog alert, which shows that rules are
+    /// evaluated.
     pub(crate) fn until_firing(&self, when: &str, expected: &[&str]) {
         let expected: BTreeSet<String> = expected.iter().chain(&["StampedeWatchdog"]).map(|&name| name.to_owned()).collect();
         until(&format!("{when}: {expected:?} fire and no other"), || self.firing() == expected);
     }
 
-    /// What a label says of each of an alert's instances.
+    /// Returns the value of a label on each instance of an alert.
     pub(crate) fn labels(&self, alert: &str, label: &str) -> Vec<String> {
         let data = self.ask("alerts").unwrap_or_default();
         let found = data["alerts"].as_array().into_iter().flatten().filter(|found| found["labels"]["alertname"] == alert);
@@ -132,7 +136,7 @@ impl Prometheus {
     }
 }
 
-/// The same rules, with every `for:` as short as the test.
+/// Returns the rules with every `for:` shortened.
 fn impatient(rules: &str) -> String {
     let line = |line: &str| {
         let is_for = line.trim_start().starts_with("for: ");
@@ -142,7 +146,7 @@ fn impatient(rules: &str) -> String {
 }
 
 #[test]
-fn killed_nodes_make_the_right_alerts_pending_then_firing_and_their_return_clears_them() {
+fn killed_nodes_fire_the_right_alerts_and_restarts_clear_them() {
     if !has_prometheus() {
         return;
     }

@@ -1,5 +1,7 @@
-//! `cluster-config/compose.yml` with the program of this build: started, a container killed, another cut off from the network, taken
-//! down. Needs a Docker engine and Compose, and no registry; without them a test says so and shows nothing.
+//! Test of `cluster-config/compose.yml` with this build: it starts the cluster, kills one
+//! container, partitions another and shuts down.
+//!
+//! Needs a Docker engine and Compose, but no registry. Without them, the test is skipped.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -30,13 +32,13 @@ fn docker(args: &[&str]) -> String {
     run(Command::new("docker").args(args))
 }
 
-/// As a plugin of docker, or as the program that it was.
+/// Returns the Compose command: the Docker plugin, or the older standalone program.
 fn compose() -> Option<Vec<&'static str>> {
     let is_there = |words: &[&str]| {
         let told = Command::new(words[0]).args(&words[1..]).arg("version").output();
         told.is_ok_and(|told| told.status.success())
     };
-    // Of a client alone, too, there is a version.
+    // `docker version` alone does not prove that an engine is running.
     let has_engine =
         is_there(&["docker"]) && Command::new("docker").arg("info").output().is_ok_and(|told| told.status.success());
     [vec!["docker", "compose"], vec!["docker-compose"]].into_iter().find(|words| has_engine && is_there(words))
@@ -44,12 +46,12 @@ fn compose() -> Option<Vec<&'static str>> {
 
 struct Containers {
     compose: Vec<&'static str>,
-    /// Of containers, networks and images; no two tests share it.
+    /// Prefix of containers, networks and images, unique to this test.
     project: String,
     /// `compose.yml` without published ports: others may have them.
     file: tempfile::NamedTempFile,
     has_prometheus: bool,
-    /// Of each service, by name: asking Compose each time takes longer than the test.
+    /// Container id of each service, cached because asking Compose is slow.
     ids: BTreeMap<&'static str, String>,
 }
 
@@ -81,7 +83,7 @@ impl Containers {
             all.build("prometheus", String::from_utf8(found.stdout).unwrap().trim(), dockerfile.path());
             all.has_prometheus = true;
         }
-        // Grafana is in no package: its image alone is not started.
+        // Grafana has no package to build an image from, so it is not started.
         let services = ["node-1", "node-2", "node-3", "prometheus"];
         let services = &services[..if all.has_prometheus { 4 } else { 3 }];
         run(all.compose(&["up", "--detach"]).args(services));
@@ -109,7 +111,7 @@ impl Containers {
         &self.ids[service]
     }
 
-    /// A command in the container of a service, about all nodes.
+    /// Runs a command in a service's container, addressed to all nodes.
     fn stampede(&self, service: &str, args: &[&str]) -> Output {
         let admins = "STAMPEDE_ADMIN=node-1:7703,node-2:7703,node-3:7703";
         let servers = "STAMPEDE_SERVER=node-1:7700,node-2:7700,node-3:7700";
@@ -138,9 +140,9 @@ impl Containers {
 }
 
 #[test]
-fn a_cluster_in_containers_outlives_one_that_is_killed_and_one_that_is_cut_off() {
+fn container_cluster_survives_kill_and_partition() {
     let Some(compose) = compose() else {
-        eprintln!("nothing is shown of containers here: no Docker engine answers, or there is no Compose");
+        eprintln!("skipped: this machine lacks a running Docker engine or Compose");
         return;
     };
     let all = Containers::start(compose);
@@ -181,5 +183,5 @@ fn a_cluster_in_containers_outlives_one_that_is_killed_and_one_that_is_cut_off()
     let stopped = run(&mut all.compose(&["stop"]));
     let codes =
         ["node-1", "node-2", "node-3"].map(|node| docker(&["inspect", "--format", "{{.State.ExitCode}}", all.container(node)]));
-    assert_eq!(codes, ["0", "0", "0"], "in order: {stopped}");
+    assert_eq!(codes, ["0", "0", "0"], "graceful shutdown: {stopped}");
 }

@@ -1,4 +1,5 @@
-//! Starts `stampede node` processes in a temporary folder, and ends them however the test ends.
+//! Cluster test harness: starts `stampede node` processes in a temporary folder, and kills them
+//! however the test ends.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -17,7 +18,7 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-/// How long a condition may take to come true, on a machine that does much else.
+/// Timeout for a condition, long enough for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
 const POLL_MIN: Duration = Duration::from_millis(20);
 const POLL_MAX: Duration = Duration::from_millis(250);
@@ -31,10 +32,10 @@ struct Ports {
     webhook: u16,
 }
 
-/// A leader is replaced that is gone, and none because the machine did something else for a tenth of a second.
+/// Timeouts that replace a dead leader but tolerate a scheduling pause of 100 ms.
 const RAFT: &str = "[raft]\nheartbeat = \"50ms\"\nelection_timeout_min = \"500ms\"\nelection_timeout_max = \"1s\"\n";
 
-/// What the test's gateway proves itself with.
+/// Callback token of the test's gateway.
 pub(crate) const XENDIT_TOKEN: &str = "token-of-the-test";
 
 pub(crate) struct Cluster {
@@ -69,16 +70,17 @@ pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// Below the range that outgoing connections take theirs from, and beside that of drills: what is free stays so while a node is down.
+/// Below the ephemeral range and outside the drills' range, so that a port stays free while its
+/// node is down.
 const PORTS: Range<u16> = 10_000..20_000;
 
-/// For something that is no node.
+/// Returns a free port for a process other than a node.
 pub(crate) fn free_port() -> u16 {
     free_ports(1)[0].client
 }
 
 fn free_ports(nodes: usize) -> Vec<Ports> {
-    /// Each is given once in this process, and processes begin at different ones.
+    /// Each port is handed out once per process, and processes start at different offsets.
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let first = std::process::id().wrapping_mul(97);
     let next = || {
@@ -113,7 +115,7 @@ impl Cluster {
         cluster
     }
 
-    /// What nodes that start from now on print codes with: this byte, in hexadecimal, as often as a key needs.
+    /// Writes a serial key that repeats this hexadecimal byte, for nodes started from now on.
     pub(crate) fn write_key(&self, byte: &str) {
         fs::write(self.folder.path().join("serial.key"), byte.repeat(32)).unwrap();
     }
@@ -133,11 +135,12 @@ impl Cluster {
             cluster.until_started(node);
         }
         cluster.form();
-        until("all have heard of it, and not a majority alone", || cluster.same_digest());
+        until("all nodes, not only a majority, have applied it", || cluster.same_digest());
         cluster
     }
 
-    /// Of nodes that were started: with a leader, and the series `CPN` of a million stamps.
+    /// Initialises the started nodes, waits for a leader and opens the series `CPN` of a million
+    /// stamps.
     pub(crate) fn form(&self) {
         assert!(self.stampede(&["init", "--name", "test"]).status.success());
         self.until_leader();
@@ -149,7 +152,8 @@ impl Cluster {
         (1..).take(self.ports.len()).collect()
     }
 
-    /// One more node, which no configuration knows: it joins by a token. Its number here is the next, whatever its id will be.
+    /// Adds a node that is not in `cluster.members` and joins with a token. Its number in the
+    /// harness is the next one, whatever id it gets.
     pub(crate) fn add(&mut self) -> u64 {
         self.ports.extend(free_ports(1));
         self.processes.push(None);
@@ -158,12 +162,12 @@ impl Cluster {
         node
     }
 
-    /// From now on the node's configuration does not say who it is.
+    /// Removes `node.id` from the node's configuration.
     pub(crate) fn forget_id(&self, node: u64) {
         fs::write(self.file(node), self.node_config(node).replace(&format!("id = {node}\n"), "")).unwrap();
     }
 
-    /// The same, with a process that aborts when it reaches this point.
+    /// Starts a joining node that aborts at this crash point.
     pub(crate) fn start_joining_until(&mut self, node: u64, token: &str, point: &str) {
         let child = self.command(node).args(["--join", token]).env("STAMPEDE_CRASH_POINT", point).spawn().unwrap();
         self.processes[index(node)] = Some(child);
@@ -198,7 +202,7 @@ impl Cluster {
         self.members().into_iter().filter(|(_, role)| role == "voter").map(|(node, _)| node).collect()
     }
 
-    /// Waits until `node` is a learner that the leader hears and that lacks nothing.
+    /// Waits until `node` is reachable from the leader and has caught up.
     pub(crate) fn until_caught_up(&self, node: u64) {
         until(&format!("node {node} has caught up"), || {
             let output = self.stampede(&["member", "list", "-o", "json"]);
@@ -231,19 +235,19 @@ impl Cluster {
         });
     }
 
-    /// A command of an operator, under way.
+    /// Starts an operator command in the background.
     pub(crate) fn begin(&self, args: &[&str]) -> Begun {
-        let told = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
+        let stderr_path = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
         let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
             .args(args)
             .env("STAMPEDE_SERVER", self.list(|ports| ports.client))
             .env("STAMPEDE_ADMIN", self.list(|ports| ports.admin))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(fs::File::create(&told).unwrap())
+            .stderr(fs::File::create(&stderr_path).unwrap())
             .spawn()
             .unwrap();
-        Begun { child, told }
+        Begun { child, stderr_path }
     }
 
     fn ports(&self, node: u64) -> Ports {
@@ -302,7 +306,7 @@ impl Cluster {
         self.processes[index(node)] = Some(child);
     }
 
-    /// As the rest of a command that runs what it is given; returns the id of the process, which must stay the same.
+    /// Starts the node through a wrapper command, which must `exec` it. Returns the process id.
     pub(crate) fn start_within(&mut self, node: u64, mut outer: Command) -> u32 {
         let plain = self.command(node);
         outer.arg(plain.get_program()).args(plain.get_args());
@@ -315,7 +319,7 @@ impl Cluster {
     /// Files of the node may not grow beyond `kib`; a write that would fails.
     pub(crate) fn start_with_file_limit(&mut self, node: u64, kib: u32) {
         let mut limited = Command::new("bash");
-        // Ignored, the signal leaves the error to the write.
+        // With the signal ignored, the write returns an error.
         limited.args(["-c", "trap '' XFSZ; ulimit -f \"$0\"; exec \"$@\""]).arg(kib.to_string());
         self.start_within(node, limited);
     }
@@ -395,7 +399,7 @@ impl Cluster {
         Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).args(["--admin", &admin]).output().unwrap()
     }
 
-    /// Runs a command that must go well, at one node if `at` names it, and reads what it prints.
+    /// Runs a command that must succeed, at node `at` if given, and parses its output.
     pub(crate) fn json(&self, at: Option<u64>, args: &[&str]) -> Value {
         let mut all = args.to_vec();
         let address = at.map(|node| self.client_address(node));
@@ -435,12 +439,12 @@ impl Cluster {
         statuses.len() == self.ports.len() && statuses.iter().all(|status| held(status) == held(&statuses[0]))
     }
 
-    /// What the node's metrics page has under a name without labels.
+    /// Returns an integer metric of the node.
     pub(crate) fn figure(&self, node: u64, name: &str) -> Option<u64> {
         self.measure(node, name)
     }
 
-    /// The same, of any number, and with the labels that the name brings.
+    /// Returns a metric of any numeric type. `name` may include labels.
     pub(crate) fn measure<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
         let (_, page) = self.http(node, "/metrics")?;
         let line = page.lines().find(|line| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(' ')))?;
@@ -470,20 +474,20 @@ impl Cluster {
     }
 }
 
-/// Killed when it is dropped.
+/// A command running in the background. It is killed on drop.
 pub(crate) struct Begun {
     child: Child,
-    told: PathBuf,
+    stderr_path: PathBuf,
 }
 
 impl Begun {
-    /// What it has said on standard error.
+    /// Returns its standard error so far.
     pub(crate) fn told(&self) -> String {
-        fs::read_to_string(&self.told).unwrap_or_default()
+        fs::read_to_string(&self.stderr_path).unwrap_or_default()
     }
 
     pub(crate) fn until_told(&self, what: &str) -> String {
-        until(&format!("{what:?} is said, after {}", self.told()), || self.told().contains(what));
+        until(&format!("{what:?} is printed, after {}", self.told()), || self.told().contains(what));
         self.told()
     }
 

@@ -1,4 +1,4 @@
-//! An orderly stop of a node is not noticed by those who buy.
+//! Tests that clients do not notice a graceful shutdown or a drain.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -22,7 +22,8 @@ struct Sales {
     is_over: AtomicBool,
 }
 
-/// Buys at one node until the end, or until that node has closed its port; any other error is the answer that must not be.
+/// Places orders at one node until the test ends or the node closes its port. Any other error fails
+/// the test.
 async fn buy(address: String, sales: Arc<Sales>) -> Result<(), tonic::Status> {
     let channel = Endpoint::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
     let mut client = Client::new(channel);
@@ -40,8 +41,8 @@ async fn buy(address: String, sales: Arc<Sales>) -> Result<(), tonic::Status> {
 }
 
 #[test]
-fn nodes_that_are_all_told_to_stop_do_not_wait_for_each_other() {
-    // Who waited would do so for longer than this test.
+fn simultaneous_shutdowns_do_not_wait_for_each_other() {
+    // A node that waited would outlast this test's timeout.
     let mut cluster = Cluster::running_with(&["node.shutdown_timeout=10min"]);
     for node in cluster.nodes() {
         cluster.send_sigterm(node);
@@ -52,7 +53,7 @@ fn nodes_that_are_all_told_to_stop_do_not_wait_for_each_other() {
 }
 
 #[test]
-fn nodes_whose_log_volume_is_full_sell_and_stop_as_ever() {
+fn full_log_volume_does_not_affect_orders_or_shutdown() {
     let mut cluster = Cluster::running();
     for node in cluster.nodes() {
         cluster.kill(node);
@@ -67,10 +68,10 @@ fn nodes_whose_log_volume_is_full_sell_and_stop_as_ever() {
 
     let full = std::fs::File::create("/dev/full").unwrap();
     let refused = cluster.command(leader).args(["--set", "no.such=key"]).stderr(full).status().unwrap();
-    assert_eq!(refused.code(), Some(9), "what it cannot say, its code does");
+    assert_eq!(refused.code(), Some(9), "the exit code reports what it cannot log");
 }
 
-/// Who buys while nodes come and go.
+/// Clients that place orders while nodes restart.
 struct Load {
     sales: Arc<Sales>,
     runtime: tokio::runtime::Runtime,
@@ -107,7 +108,7 @@ impl Load {
 }
 
 #[test]
-fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_unknown() {
+fn rolling_restart_under_load_fails_no_request() {
     let mut cluster = Cluster::running();
     let mut load = Load::new();
     cluster.nodes().into_iter().for_each(|node| load.at(&cluster.client_address(node)));
@@ -119,7 +120,7 @@ fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_
         assert_eq!(cluster.wait(node).code(), Some(0), "an orderly stop");
         load.until_sold(ORDERS_EACH_SIDE);
         cluster.start(node);
-        // What a load balancer asks before it sends anybody there.
+        // Wait for readiness, as a load balancer would.
         until("it is ready", || cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200));
         load.at(&cluster.client_address(node));
     }
@@ -130,7 +131,7 @@ fn a_rolling_restart_of_all_nodes_under_load_refuses_nothing_and_leaves_nothing_
 }
 
 #[test]
-fn a_drained_leader_has_handed_over_is_not_ready_and_fails_no_call() {
+fn drained_leader_transfers_leadership_and_fails_no_request() {
     let cluster = Cluster::running();
     let mut load = Load::new();
     cluster.nodes().into_iter().for_each(|node| load.at(&cluster.client_address(node)));

@@ -1,4 +1,4 @@
-//! Real node processes on loopback, with real disks: what only a whole cluster can show.
+//! Cluster tests: real node processes on loopback, with real disks.
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
 mod harness;

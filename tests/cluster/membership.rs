@@ -1,4 +1,5 @@
-//! Members come and go: by tokens, with ids from the log, one change at a time, and none that loses the quorum.
+//! Tests of membership changes: nodes join with tokens and get their ids from the log, one change
+//! runs at a time, and no change may lose the quorum.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -7,7 +8,8 @@ use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Clien
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_order;
 
-/// Places orders at `address`, each until it is acknowledged, while `work` runs; how many there are then.
+/// Places orders at `address` while `work` runs, retrying each until it is acknowledged. Returns
+/// their number.
 pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
     let (is_over, placed) = (AtomicBool::new(false), AtomicU64::new(0));
     let load = || {
@@ -38,7 +40,7 @@ fn orders_at(cluster: &Cluster, node: u64) -> Option<u64> {
 }
 
 #[test]
-fn a_node_joins_by_a_token_is_promoted_and_removed_under_load_and_nothing_is_lost() {
+fn node_joins_is_promoted_and_removed_under_load() {
     let mut cluster = Cluster::running();
     let address = cluster.client_address(1);
     let fourth = cluster.add();
@@ -96,7 +98,7 @@ fn a_node_joins_by_a_token_is_promoted_and_removed_under_load_and_nothing_is_los
 }
 
 #[test]
-fn a_token_is_for_one_node_and_a_leader_that_is_removed_hands_over_first() {
+fn token_is_single_use_and_removed_leader_transfers_first() {
     let mut cluster = Cluster::running();
     let (fourth, fifth, token) = (cluster.add(), cluster.add(), cluster.token());
     cluster.start_joining(fourth, &token);
@@ -117,7 +119,7 @@ fn a_token_is_for_one_node_and_a_leader_that_is_removed_hands_over_first() {
 }
 
 #[test]
-fn a_change_that_would_lose_the_quorum_is_refused_with_its_arithmetic() {
+fn change_that_would_lose_quorum_is_rejected() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
     let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
@@ -146,7 +148,7 @@ fn a_change_that_would_lose_the_quorum_is_refused_with_its_arithmetic() {
 }
 
 #[test]
-fn a_replacement_that_is_killed_at_each_step_with_its_leader_is_finished_by_the_same_command() {
+fn interrupted_replacement_resumes_at_every_step() {
     let mut cluster = Cluster::running();
     let (old, fourth) = (3, cluster.add());
     let address = cluster.peer_address(fourth);

@@ -1,4 +1,5 @@
-//! A node comes back later than the others' logs reach.
+//! Tests of nodes that rejoin after a log purge or a disk wipe, and of `init` with absent or racing
+//! members.
 
 use std::time::Instant;
 
@@ -8,7 +9,7 @@ use tonic::transport::Channel;
 
 use crate::harness::{Cluster, PATIENCE, until};
 
-/// The least that the configuration takes.
+/// The smallest value that the configuration allows.
 const SNAPSHOT_AFTER: u64 = 100;
 /// Enough for a snapshot and a purge behind it, and for entries after them: one call at a time is one entry a call.
 const ORDERS: u64 = 3 * SNAPSHOT_AFTER;
@@ -28,7 +29,7 @@ pub(crate) fn place_orders(address: String, orders: u64) {
     });
 }
 
-/// Under the same id until it is known to be there: the leader may change meanwhile.
+/// Retries an order under the same id until it is acknowledged, because the leader may change.
 pub(crate) async fn place_order(client: &mut Client<Channel>) {
     let order_id = uuid::Uuid::now_v7().to_string();
     let order = PlaceOrderRequest { order_id, account_id: "load".into(), series_code: "CPN".into(), quantity: 1 };
@@ -43,7 +44,7 @@ fn logs(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
-fn a_follower_that_missed_what_the_log_has_purged_rejoins_by_snapshot() {
+fn follower_behind_purged_log_rejoins_by_snapshot() {
     let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
@@ -68,7 +69,8 @@ fn a_follower_that_missed_what_the_log_has_purged_rejoins_by_snapshot() {
     until("all hold the same again", || cluster.same_digest());
 }
 
-/// Whoever leads while one is away, when it will build no more snapshots and has purged its log behind the last.
+/// Waits until the leader has built its last snapshot and purged its log up to it, and returns that
+/// leader.
 fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
     let mut found = None;
     until("the leader has purged its log behind its last snapshot", || {
@@ -83,7 +85,7 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-fn a_leader_that_cannot_read_its_own_snapshot_ends_and_another_sends_one() {
+fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
     let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     let ended = loop {
         let leader = cluster.leader();
@@ -107,7 +109,7 @@ fn a_leader_that_cannot_read_its_own_snapshot_ends_and_another_sends_one() {
         if !cluster.is_running(leader) {
             break leader;
         }
-        // On a machine that does much else another may lead by now: that one had what it sent.
+        // On a busy machine another node may have become leader and sent its own snapshot.
         assert_ne!(cluster.figure(leader, TERM), term, "it sent what it cannot read");
     };
     assert_eq!(cluster.wait(ended).code(), Some(21), "{}", cluster.log(ended));
@@ -116,7 +118,7 @@ fn a_leader_that_cannot_read_its_own_snapshot_ends_and_another_sends_one() {
 }
 
 #[test]
-fn a_member_whose_disk_was_emptied_is_refused_by_name_and_the_cluster_goes_on() {
+fn wiped_member_is_refused_and_cluster_continues() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
     let emptied = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
@@ -134,7 +136,7 @@ fn a_member_whose_disk_was_emptied_is_refused_by_name_and_the_cluster_goes_on() 
     assert!(!again.status.success(), "no second cluster is made of members of the first");
     assert!(String::from_utf8_lossy(&again.stderr).contains("belongs to cluster"), "{again:?}");
 
-    // Its old voice does not count: with one of the others gone there is no majority.
+    // Its old vote does not count: with one other node down there is no majority.
     let other = cluster.nodes().into_iter().find(|node| ![leader, emptied].contains(node)).unwrap();
     cluster.kill(other);
     let alone = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]);
@@ -145,7 +147,7 @@ fn a_member_whose_disk_was_emptied_is_refused_by_name_and_the_cluster_goes_on() 
 }
 
 #[test]
-fn a_cluster_is_not_made_while_a_member_is_away_and_is_made_at_any_when_it_is_there() {
+fn init_requires_every_member_and_works_at_any() {
     let mut cluster = Cluster::new(3);
     for node in [1, 2] {
         cluster.start(node);
@@ -163,7 +165,7 @@ fn a_cluster_is_not_made_while_a_member_is_away_and_is_made_at_any_when_it_is_th
 }
 
 #[test]
-fn inits_that_race_at_different_members_end_in_one_cluster() {
+fn racing_inits_create_one_cluster() {
     let mut cluster = Cluster::new(3);
     for node in cluster.nodes() {
         cluster.start(node);

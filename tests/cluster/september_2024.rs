@@ -1,5 +1,5 @@
-//! The five failures of September 2024 (each told in the README's table), as an integrator would meet them: none can happen, or it
-//! is seen at once.
+//! The five failures of September 2024 (`docs/guarantees.md`), as an integrator would meet
+//! them. Each is either impossible or immediately visible.
 
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ fn refunds_due(cluster: &Cluster) -> Vec<(String, String)> {
 }
 
 #[test]
-fn paid_but_no_quota_payment_and_serials_are_one_step() {
+fn paid_but_no_quota_payment_and_serials_are_atomic() {
     let mut cluster = Cluster::running();
     let order = place(&cluster, "2");
     let paid = pay(&cluster, &order, "p-1");
@@ -30,7 +30,8 @@ fn paid_but_no_quota_payment_and_serials_are_one_step() {
     until("another leads", || cluster.leader().is_some());
     let found = cluster.json(None, &["order", "get", &order]);
     assert_eq!((&found["state"], &found["codes"]), (&"issued".into(), &paid["codes"]));
-    // A payment that brings no stamps is owed back from the same step on, and is found without a search.
+    // A payment that buys no stamps becomes a refund due in the same step, and is listed without a
+    // search.
     let cancelled = place(&cluster, "1");
     cluster.json(None, &["order", "cancel", &cancelled]);
     assert_eq!(
@@ -41,12 +42,13 @@ fn paid_but_no_quota_payment_and_serials_are_one_step() {
 }
 
 #[test]
-fn paid_twice_the_second_payment_is_owed_back_whole() {
+fn paid_twice_second_payment_is_a_full_refund_due() {
     let cluster = Cluster::running();
     let order = place(&cluster, "1");
     let first = pay(&cluster, &order, "p-1");
     assert_eq!(first["outcome"], "applied");
-    // The same notice again is the same payment; another payment of the order is another one.
+    // A repeated notification is the same payment. A second payment for the order is a different
+    // one.
     assert_eq!(pay(&cluster, &order, "p-1")["replayed"], true);
     assert_eq!(pay(&cluster, &order, "p-2")["outcome"], "refund_due_already_paid");
     let due = cluster.json(None, &["refund", "list"]);
@@ -56,13 +58,13 @@ fn paid_twice_the_second_payment_is_owed_back_whole() {
 }
 
 #[test]
-fn burned_stamp_a_document_that_is_sent_again_has_its_stamp() {
+fn burned_stamp_retried_document_keeps_its_stamp() {
     let mut cluster = Cluster::running();
     let order = place(&cluster, "2");
     pay(&cluster, &order, "p-1");
     let document = "5a".repeat(32);
     let stamped = cluster.json(None, &["stamp", "apply", &order, "--sha256", &document]);
-    // The connection broke, the leader is gone: the caller asks again, at whoever is there.
+    // The connection broke and the leader died, so the client retries at another node.
     let leader = cluster.until_leader();
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
@@ -74,7 +76,7 @@ fn burned_stamp_a_document_that_is_sent_again_has_its_stamp() {
 }
 
 #[test]
-fn unreachable_the_loss_of_any_one_node_takes_no_purchase_down() {
+fn unreachable_purchases_survive_loss_of_any_node() {
     let mut cluster = Cluster::running();
     for node in cluster.nodes() {
         cluster.kill(node);
@@ -87,7 +89,7 @@ fn unreachable_the_loss_of_any_one_node_takes_no_purchase_down() {
 }
 
 #[test]
-fn unknown_which_payments_have_no_stamps_and_why_is_one_question() {
+fn unknown_one_query_lists_payments_without_stamps() {
     let cluster = Cluster::running();
     let bought = place(&cluster, "1");
     pay(&cluster, &bought, "with-stamps");

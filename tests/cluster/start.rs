@@ -1,4 +1,5 @@
-//! A node by itself: before `init`, and when its data directory is not its own.
+//! Tests of node startup and exit: before `init`, with the wrong data directory or serial key, and
+//! with a failing disk.
 
 use stampede::proto::v1::command::Command as Kind;
 use stampede::proto::v1::command_result::Result as Answer;
@@ -8,7 +9,7 @@ use stampede::proto::v1::{Command, PlaceOrderRequest, SubmitBatchRequest};
 use crate::harness::{Cluster, PATIENCE, until};
 
 #[test]
-fn a_fresh_node_lives_waits_for_init_and_shows_every_documented_metric() {
+fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
     let mut cluster = Cluster::new(3);
     cluster.start(1);
     cluster.until_started(1);
@@ -16,7 +17,7 @@ fn a_fresh_node_lives_waits_for_init_and_shows_every_documented_metric() {
     assert_eq!(cluster.http(1, "/livez").unwrap().0, 200, "it lives without a cluster");
     let (code, told) = cluster.http(1, "/readyz?verbose").unwrap();
     assert_eq!(code, 503);
-    assert!(told.contains("[-]initialized failed: waits for `stampede init`"), "{told}");
+    assert!(told.contains("[-]initialized failed: waiting for `stampede init`"), "{told}");
     assert!(told.contains("[+]started ok"), "{told}");
     let (code, told) = cluster.http(1, "/readyz?exclude=initialized,leader").unwrap();
     assert_eq!((code, told.as_str()), (200, "ok\n"), "what is excluded does not count");
@@ -27,7 +28,7 @@ fn a_fresh_node_lives_waits_for_init_and_shows_every_documented_metric() {
     assert_eq!(code, 200);
     let documented =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/metrics.md")).unwrap();
-    // Those of a series come with it.
+    // Per-series metrics appear only once a series exists.
     let rows = documented.lines().filter(|line| line.starts_with("| `") && !line.contains("| `series`"));
     let names: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     assert!(names.len() > 50, "{names:?}");
@@ -41,7 +42,7 @@ fn a_fresh_node_lives_waits_for_init_and_shows_every_documented_metric() {
 }
 
 #[test]
-fn a_cluster_of_one_serves_and_init_is_refused_the_second_time() {
+fn single_node_cluster_serves_and_rejects_second_init() {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
     cluster.until_started(1);
@@ -57,7 +58,7 @@ fn a_cluster_of_one_serves_and_init_is_refused_the_second_time() {
 }
 
 #[test]
-fn a_data_directory_of_another_node_or_of_a_running_one_is_refused() {
+fn foreign_or_locked_data_directory_is_refused() {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
     cluster.until_started(1);
@@ -75,7 +76,7 @@ fn a_data_directory_of_another_node_or_of_a_running_one_is_refused() {
 }
 
 #[test]
-fn a_node_does_not_outlive_the_pipe_it_was_told_to_watch() {
+fn node_exits_when_stdin_closes() {
     let cluster = Cluster::new(1);
     let node = cluster.command(1).arg("--exit-with-stdin").stdin(std::process::Stdio::piped()).spawn().unwrap();
     cluster.until_started(1);
@@ -83,7 +84,7 @@ fn a_node_does_not_outlive_the_pipe_it_was_told_to_watch() {
 }
 
 #[test]
-fn a_parent_that_ends_after_it_sent_a_signal_does_not_cut_the_stop_short() {
+fn closing_stdin_after_signal_keeps_shutdown_graceful() {
     let cluster = Cluster::new(1);
     let node = cluster.command(1).arg("--exit-with-stdin").stdin(std::process::Stdio::piped()).spawn().unwrap();
     cluster.until_started(1);
@@ -102,7 +103,7 @@ fn ended_after_stdin_closed(mut node: std::process::Child) -> std::process::Exit
 }
 
 #[test]
-fn a_node_with_another_key_than_its_series_is_not_ready_names_them_and_opens_no_more() {
+fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
     cluster.until_started(1);
@@ -119,12 +120,12 @@ fn a_node_with_another_key_than_its_series_is_not_ready_names_them_and_opens_no_
     until("it says so", || {
         let told = cluster.http(1, "/readyz");
         told.is_some_and(|(code, told)| {
-            code == 503 && told.contains("[-]serial_key failed: series CPN was opened with another")
+            code == 503 && told.contains("[-]serial_key failed: series CPN was opened with a different key")
         })
     });
     until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
     until("`health` says so", || String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("serials.key_file"));
-    // What the last of its attempts met may be the end of its time.
+    // The command's last attempt may fail with a timeout instead.
     until("a genuine code is told to be of another key", || {
         let verified = cluster.stampede(&["stamp", "verify", paid["codes"][0].as_str().unwrap(), "--timeout", "1s"]);
         assert_ne!(verified.status.code(), Some(12), "it is not forged");
@@ -134,11 +135,11 @@ fn a_node_with_another_key_than_its_series_is_not_ready_names_them_and_opens_no_
     assert!(told.contains("OTHER_SERIAL_KEY") && told.contains("serials.key_file"), "{told}");
 }
 
-/// Kibibytes that a file may have: enough to start, not for what `a_disk_that_fails` writes.
+/// File size limit in KiB: enough to start, but not for the orders of the test below.
 const FILE_KIB_MAX: u32 = 512;
 
 #[test]
-fn a_disk_that_fails_while_the_node_runs_ends_it_with_a_code_of_its_own() {
+fn disk_failure_exits_with_io_code() {
     let mut cluster = Cluster::new(1);
     // A write beyond the limit fails as one to a full disk does.
     cluster.start_with_file_limit(1, FILE_KIB_MAX);
@@ -175,7 +176,7 @@ async fn sell_until_it_fails(address: String) -> String {
 }
 
 #[test]
-fn init_waits_for_members_that_do_not_run_yet() {
+fn init_waits_for_members_to_start() {
     let mut cluster = Cluster::new(3);
     let waiting = cluster.begin(&["init", "--wait", "--name", "test", "--timeout", &format!("{}s", PATIENCE.as_secs())]);
     for node in cluster.nodes() {

@@ -1,11 +1,11 @@
-//! What systemd is told of a node (`Type=notify`).
+//! Test of the notifications that a node sends to systemd (`Type=notify`).
 
 use std::os::unix::net::UnixDatagram;
 
 use crate::harness::{Cluster, PATIENCE};
 
 #[test]
-fn systemd_is_told_when_the_ports_are_open_and_when_the_node_stops() {
+fn systemd_is_notified_of_ready_and_stopping() {
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("notify");
     let systemd = UnixDatagram::bind(&socket).unwrap();
@@ -17,9 +17,9 @@ fn systemd_is_told_when_the_ports_are_open_and_when_the_node_stops() {
     };
     let mut cluster = Cluster::new(1);
     cluster.start_in(1, &[("NOTIFY_SOCKET", socket.as_os_str())]);
-    assert_eq!(told(), "READY=1");
+    assert_eq!(told(), "READY=1\n");
     assert_eq!(cluster.http(1, "/startupz").unwrap().0, 200);
     cluster.send_sigterm(1);
-    assert_eq!(told(), "STOPPING=1");
+    assert_eq!(told(), "STOPPING=1\n");
     assert!(cluster.wait(1).success());
 }

@@ -1,9 +1,10 @@
-//! Calls that no node has seen, and that gRPC's own libraries send elsewhere without telling their caller (gRFC A6); tonic does not.
+//! Detection of requests that never reached a node. The official gRPC libraries retry these
+//! transparently (gRFC A6), but tonic does not.
 
 use std::error::Error;
 
-/// No connection could be made, or the one that it waited for was closed before it went out, or had been told to go away (RFC 9113,
-/// section 8.7).
+/// Returns whether the connection failed, closed before the request was sent, or had received a
+/// graceful GOAWAY (RFC 9113, section 8.7).
 pub(crate) fn was_never_sent(status: &tonic::Status) -> bool {
     let is_sent_away =
         |error: &h2::Error| error.is_go_away() && error.is_remote() && error.reason() == Some(h2::Reason::NO_ERROR);

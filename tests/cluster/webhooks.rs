@@ -1,4 +1,4 @@
-//! Notices of payment gateways, which reach whichever node their proxy picks.
+//! Tests of webhook notifications from payment gateways, which may arrive at any node.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -8,7 +8,8 @@ use sha2::{Digest as _, Sha512};
 
 use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
 
-/// Posts an invoice callback to one node: the exit code of the command, what was answered, and what people are told.
+/// Posts an invoice callback to one node. Returns the command's exit code, the response and the
+/// standard error.
 fn post(cluster: &Cluster, node: u64, timeout: &str, invoice: &Value) -> (Option<i32>, Value, String) {
     let headers = json!({ "x-callback-token": XENDIT_TOKEN });
     replay(cluster, node, timeout, &json!({ "gateway": "xendit", "headers": headers, "body": invoice.to_string() }))
@@ -23,7 +24,7 @@ fn replay(cluster: &Cluster, node: u64, timeout: &str, notice: &Value) -> (Optio
     (sent.status.code(), serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(), told)
 }
 
-/// Posts it once, as a gateway does, to a node that has to answer "later".
+/// Posts an invoice once, as a gateway does, and asserts that the node asks for a retry.
 fn assert_told_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
     let body = invoice.to_string();
     let head = format!(
@@ -44,7 +45,7 @@ fn invoice(id: &str, order: &Value) -> Value {
 }
 
 #[test]
-fn a_follower_takes_a_notice_and_the_leaders_death_does_not_make_it_two() {
+fn notification_at_follower_is_idempotent_across_failover() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let leader = cluster.until_leader();
@@ -65,7 +66,7 @@ fn a_follower_takes_a_notice_and_the_leaders_death_does_not_make_it_two() {
 }
 
 #[test]
-fn a_replayed_notice_of_a_foreign_order_shows_the_name_of_its_refund() {
+fn notification_for_unknown_order_names_its_refund() {
     let cluster = Cluster::running();
     let (code, told, _) = post(&cluster, 1, "60s", &invoice("inv-1", &json!("of-another-system")));
     assert!(code == Some(0) && told["payment"].is_string(), "{told}");
@@ -73,7 +74,7 @@ fn a_replayed_notice_of_a_foreign_order_shows_the_name_of_its_refund() {
 }
 
 #[test]
-fn without_a_majority_a_gateway_is_told_to_come_again_and_then_heard() {
+fn gateway_is_told_to_retry_until_majority_returns() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let survivor = cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
@@ -96,7 +97,7 @@ fn without_a_majority_a_gateway_is_told_to_come_again_and_then_heard() {
 }
 
 #[test]
-fn money_that_a_clerk_records_by_the_runbook_is_the_same_when_its_gateway_tells_of_it_again() {
+fn payment_recorded_by_runbook_matches_later_notification() {
     const KEY: &str = "server-key-of-the-test";
     let keys = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(keys.path(), KEY).unwrap();

@@ -1,9 +1,10 @@
-//! Nothing that a node says of time bypasses the one reader of its clock (`src/clock.rs`): where a preloaded library
-//! (`clock_shim.c`) shows the process another wall clock, all that it says moves; where its one reader is told to take that back,
-//! nothing does.
+//! Tests that every time a node reports comes from its single clock reader (`src/clock.rs`).
 //!
-//! Left out is what nobody reads as the node's time: the `Date` of an HTTP answer, the part of a new cluster's id that makes it
-//! unique, and RocksDB's own log.
+//! When a preloaded library (`clock_shim.c`) shifts the process's wall clock, every reported time
+//! must move. When the clock reader is told to cancel that shift, none may.
+//!
+//! Times that are never read as the node's time are excluded: the HTTP `Date` header, the unique
+//! part of a new cluster's id, and RocksDB's own log.
 
 use std::fs;
 use std::ops::Range;
@@ -16,9 +17,9 @@ use stampede::proto::drill::drill_service_client::DrillServiceClient;
 
 use crate::harness::{Cluster, until};
 
-/// By which the wall clock of a process is wrong: beyond whatever a machine under load takes, milliseconds.
+/// Shift of the wall clock in milliseconds, far longer than any delay on a busy machine.
 const AHEAD_MS: i64 = 60 * 60 * 1000;
-/// What says a moment so far from now says none.
+/// A number further than this from now is not treated as a timestamp.
 const NEAR_MS: i64 = 12 * 60 * 60 * 1000;
 
 /// A compiled shim, and the file that it reads.
@@ -54,12 +55,12 @@ impl Shim {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "what the machine's clock shows is what a node's is compared with")]
+#[expect(clippy::disallowed_methods, reason = "the machine's clock is the reference for the node's")]
 fn machine_ms() -> i64 {
     i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap()
 }
 
-/// An order to the node's one reader, beside what the machine shows to it.
+/// Sets an offset in the node's clock reader, on top of the wall clock that the process sees.
 fn set_clock(cluster: &Cluster, node: u64, ahead_ms: i64) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let address = format!("http://{}", cluster.admin_address(node));
@@ -69,8 +70,8 @@ fn set_clock(cluster: &Cluster, node: u64, ahead_ms: i64) {
     });
 }
 
-/// Moments near now that a text names, each with what stands before it: RFC 3339, or a Unix time in seconds, milli-, micro- or
-/// nanoseconds.
+/// Finds the timestamps near now in a text, each with its line. They may be RFC 3339, or Unix time
+/// in seconds, milliseconds, microseconds or nanoseconds.
 fn moments(text: &str) -> Vec<(String, i64)> {
     let near = |ms: i64| (ms - machine_ms()).abs() <= NEAR_MS;
     let is_part = |c: char| c.is_ascii_digit() || matches!(c, '-' | ':' | '.' | 'T' | 'Z' | 'e' | '+');
@@ -90,7 +91,7 @@ fn moments(text: &str) -> Vec<(String, i64)> {
     found
 }
 
-/// One of each thing that has a time, and all that the node says of them, by the name of who says it.
+/// Creates one of each object that has a time, and returns the node's output about them by source.
 fn business(cluster: &Cluster) -> Vec<(&'static str, String)> {
     let json = |arguments: &[&str]| cluster.json(None, arguments);
     let order = |quantity: &str| {
@@ -116,20 +117,21 @@ fn business(cluster: &Cluster) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// Each moment must be in `expected`, and each of the speakers must name one.
+/// Asserts that every timestamp is in `expected`, and that each source in `speakers` has at least
+/// one.
 fn assert_all_within(said: &[(&str, String)], expected: &Range<i64>, speakers: &[&str]) {
     for (who, text) in said {
         let moments = moments(text);
-        assert!(!(moments.is_empty() && speakers.contains(who)), "{who} names no moment: {text}");
+        assert!(!(moments.is_empty() && speakers.contains(who)), "{who} has no timestamp: {text}");
         for (line, ms) in moments {
             let off_s = (ms - expected.start) / 1000;
-            assert!(expected.contains(&ms), "{who} is {off_s} s beside what the clock's one reader shows: {line}");
+            assert!(expected.contains(&ms), "{who} is {off_s} s off the clock reader's time: {line}");
         }
     }
 }
 
 #[test]
-fn all_that_a_node_says_of_time_is_by_its_one_reader() {
+fn all_reported_times_come_from_the_clock_reader() {
     let shim = Shim::make();
     for taken_back_ms in [0, -AHEAD_MS] {
         let mut cluster = Cluster::new(1);
@@ -137,7 +139,8 @@ fn all_that_a_node_says_of_time_is_by_its_one_reader() {
         shim.start(&mut cluster, 1);
         if taken_back_ms != 0 {
             set_clock(&cluster, 1, taken_back_ms);
-            // The metrics say when the storage was asked last: that is to be since.
+            // The metrics include the time of the last storage sample, which must be after the
+            // change.
             let asked = |cluster: &Cluster| cluster.measure::<f64>(1, "stampede_storage_asked_timestamp_seconds");
             let before = asked(&cluster);
             until("the storage is asked once more", || asked(&cluster) != before);
@@ -153,7 +156,7 @@ fn all_that_a_node_says_of_time_is_by_its_one_reader() {
     }
 }
 
-/// The time of its start, and the lines of its log up to the order.
+/// Removes the process start time, and the log lines from before the clock was set.
 fn leave_out_what_was_said_before(said: &mut [(&str, String)]) {
     for (who, text) in said {
         if *who == "metrics" {
@@ -166,9 +169,9 @@ fn leave_out_what_was_said_before(said: &mut [(&str, String)]) {
 }
 
 #[test]
-fn peers_see_a_clock_that_is_wrong_below_the_process_and_one_that_its_reader_takes_back() {
+fn peers_see_shifted_clock_and_its_correction() {
     const OFFSET: &str = "stampede_clock_offset_seconds{node=\"3\"}";
-    /// Of what is told by one process and read by another, seconds.
+    /// Tolerance for an offset that one process reports and another reads, in seconds.
     const SLACK_S: f64 = 5.0;
     let shim = Shim::make();
     let mut cluster = Cluster::new(3);
@@ -191,7 +194,7 @@ fn peers_see_a_clock_that_is_wrong_below_the_process_and_one_that_its_reader_tak
 }
 
 #[test]
-fn a_moment_is_found_however_it_is_written() {
+fn timestamps_are_found_in_every_format() {
     let now = machine_ms();
     let rfc = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now.unsigned_abs()));
     let text = format!(

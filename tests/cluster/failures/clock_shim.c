@@ -1,7 +1,8 @@
-/* Preloaded into a node: shows its process a wall clock that is ahead of the machine's, and leaves every other clock alone.
+/* Library preloaded into a node to shift its wall clock. Other clocks are unaffected.
  *
- * By how much is in the file that CLOCK_SHIM names: eight bytes, a signed number of nanoseconds. It is mapped, so that who
- * writes to it moves the clock of a process that runs. What asks the kernel past the C library is not shown it. */
+ * CLOCK_SHIM names a file with the offset: a signed 64-bit number of nanoseconds. The file is
+ * mapped, so writing to it moves the clock of a running process. Direct system calls that bypass
+ * the C library see the real clock. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>

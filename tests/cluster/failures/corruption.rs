@@ -1,4 +1,5 @@
-//! What is on the disk is damaged, and the node finds it while it starts or works: it ends, with the exit code of damage.
+//! Tests that a node exits with the corruption code when it finds corrupt data, at startup or while
+//! running.
 
 use prost::Message;
 use stampede::proto::admin::ExportLogRequest;
@@ -8,10 +9,10 @@ use stampede::storage::{DataDir, LogPosition, LogRecord, LogStore, LogWrite, Roc
 
 use crate::harness::{Cluster, until};
 
-/// "do not start it again on this data"
+/// Exit code for corrupt storage.
 const DAMAGED: Option<i32> = Some(21);
 
-/// Leads alone, and has applied all that is in its log.
+/// Starts a single-node cluster that has applied its whole log.
 fn running_alone() -> Cluster {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
@@ -22,7 +23,7 @@ fn running_alone() -> Cluster {
     cluster
 }
 
-/// Works on the log of a node that does not run; all is written when this returns.
+/// Modifies the log of a stopped node. All writes are complete on return.
 fn with_log(cluster: &Cluster, work: impl FnOnce(&RocksLog)) {
     let (log, _ledger) = DataDir::open(&cluster.data_dir(1), 1).unwrap().open_stores().unwrap();
     work(&log);
@@ -32,14 +33,14 @@ fn write(log: &RocksLog, write: LogWrite) {
     log.write(write, Box::new(|done| done.unwrap()));
 }
 
-/// Its frame is whole, so only who wants its commands finds out.
+/// Returns a record with a valid frame, so that only decoding its commands fails.
 fn undecodable(position: LogPosition) -> LogRecord {
     let payload = Some(log_entry::Payload::Commands(vec![0xff; 7].into()));
     LogRecord { index: position.index, bytes: LogEntry { position: Some(position), payload }.encode_to_vec().into() }
 }
 
 #[test]
-fn a_committed_entry_that_cannot_be_decoded() {
+fn undecodable_committed_entry_is_fatal_at_startup() {
     let mut cluster = running_alone();
     cluster.kill(1);
     with_log(&cluster, |log| {
@@ -54,7 +55,7 @@ fn a_committed_entry_that_cannot_be_decoded() {
 }
 
 #[test]
-fn an_applied_entry_that_cannot_be_decoded_when_it_is_exported() {
+fn undecodable_applied_entry_is_fatal_on_export() {
     let mut cluster = running_alone();
     cluster.kill(1);
     with_log(&cluster, |log| {
@@ -70,7 +71,7 @@ fn an_applied_entry_that_cannot_be_decoded_when_it_is_exported() {
         while entries.message().await?.is_some() {}
         Ok::<_, tonic::Status>(())
     });
-    // The node may be faster than its answer.
+    // The node may exit before it responds.
     assert!(exported.is_err());
     assert_eq!(cluster.wait(1).code(), DAMAGED, "{}", cluster.log(1));
 }

@@ -1,5 +1,5 @@
-//! Disks with less room than their floor: new orders are refused by name, or leadership moves; nothing is lost, and with room again
-//! orders are taken again by themselves.
+//! Tests of disks below `node.disk_floor`: new orders are rejected with `DISK_LOW`, or leadership
+//! moves. Nothing is lost, and orders resume automatically once space is freed.
 
 use serde_json::Value;
 use stampede::proto::v1::PlaceOrderRequest;
@@ -10,7 +10,7 @@ use tonic_types::StatusExt as _;
 use crate::harness::{Cluster, until};
 use crate::support::own_disks::{OwnDisk, way_to_mount};
 
-/// The floor; and elections so slow that on a machine that does much else none comes by itself.
+/// The floor, and election timeouts long enough to prevent spurious elections on a busy machine.
 const SETTINGS: [&str; 4] =
     ["node.disk_floor=64MiB", "raft.heartbeat=100ms", "raft.election_timeout_min=2s", "raft.election_timeout_max=3s"];
 /// Mebibytes: below the floor, and far from full.
@@ -44,7 +44,7 @@ fn place(cluster: &Cluster, node: u64) -> Result<String, Status> {
     Ok(order_id)
 }
 
-/// The reason of an error that says of itself that nothing was done.
+/// Returns the error's reason if the error states that the request had no effect.
 fn not_done(status: &Status) -> Option<String> {
     let info = status.get_details_error_info()?;
     (info.metadata.get("effect")? == "retry").then_some(info.reason)
@@ -65,7 +65,7 @@ fn disk_of(cluster: &Cluster, node: u64) -> Value {
 }
 
 #[test]
-fn while_most_disks_are_below_the_floor_new_orders_are_refused_by_name_and_money_is_taken() {
+fn low_majority_rejects_new_orders_and_accepts_payments() {
     let Some(way) = way_to_mount() else { return };
     let (cluster, disks) = with_own_disks(way);
     let leader = cluster.until_leader();
@@ -115,7 +115,7 @@ fn while_most_disks_are_below_the_floor_new_orders_are_refused_by_name_and_money
 }
 
 #[test]
-fn a_leader_whose_disk_alone_is_below_the_floor_hands_over_and_orders_go_on() {
+fn leader_with_low_disk_transfers_leadership() {
     let Some(way) = way_to_mount() else { return };
     let (cluster, disks) = with_own_disks(way);
     let low = cluster.until_leader();

@@ -1,4 +1,5 @@
-//! One replica's ledger is changed on its disk, where no checksum notices: by its digest the others know that it differs, and it does.
+//! Test of ledger divergence: one replica is modified on disk without breaking a checksum, and
+//! every node identifies it by its digest.
 
 use prost::Message;
 use stampede::domain::OrderId;
@@ -8,17 +9,17 @@ use stampede::storage::keys;
 use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{Cluster, until};
 
-/// Gives an order to somebody else, in the ledger of a node that does not run.
+/// Moves an order to another account, in the ledger of a stopped node.
 fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
     let ledger = cluster.data_dir(node).join("ledger");
     let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();
-    // As the node has it: no other is compiled in.
+    // Match the node's setting: no compression library is compiled in.
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
     let key = keys::order(OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
     let mut record = OrderRecord::decode(db.get(&key).unwrap().unwrap().as_slice()).unwrap();
-    record.account_id = "somebody-else".to_owned();
+    record.account_id = "another-account".to_owned();
     db.put(&key, record.encode_to_vec()).unwrap();
 }
 
@@ -28,7 +29,7 @@ fn failing_checks(cluster: &Cluster, node: u64) -> Vec<String> {
 }
 
 #[test]
-fn a_node_whose_ledger_was_changed_on_its_disk_is_named_by_the_others_and_serves_nobody() {
+fn diverged_node_is_identified_and_stops_serving() {
     let mut cluster = Cluster::running();
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
@@ -39,7 +40,7 @@ fn a_node_whose_ledger_was_changed_on_its_disk_is_named_by_the_others_and_serves
     change_the_account_of(&order, &cluster, odd);
     cluster.start(odd);
     until("it is ready: nobody has looked at the order", || cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200));
-    // The worst place for it.
+    // Make it the leader, which is the worst case.
     until("it leads", || {
         cluster.stampede(&["leader", "transfer", "--to", &odd.to_string()]);
         cluster.leader() == Some(odd)
@@ -71,7 +72,7 @@ fn a_node_whose_ledger_was_changed_on_its_disk_is_named_by_the_others_and_serves
         assert_eq!(prometheus.labels("StampedeLedgerDiffers", "node"), [odd.to_string()]);
     }
 
-    // It forgets what was found, and finds it again.
+    // After a restart it has forgotten the divergence, and detects it again.
     cluster.send_sigterm(odd);
     assert!(cluster.wait(odd).success());
     cluster.start(odd);

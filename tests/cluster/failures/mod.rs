@@ -1,4 +1,4 @@
-//! Nodes that meet corruption, divergence, full or wrong disks, and wrong clocks.
+//! Tests of corruption, divergence, full or wrong disks, and wrong clocks.
 
 #[cfg(all(target_os = "linux", feature = "drill-controls"))]
 mod clock;

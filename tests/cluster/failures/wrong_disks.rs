@@ -1,4 +1,4 @@
-//! A disk that is not what its configuration takes it for: refused, with what to do.
+//! Tests that a node refuses a wiped, copied, stale or foreign disk, and reports what to do.
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,7 @@ fn a_follower(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-fn a_follower_that_loses_its_disk_comes_back_at_the_same_addresses_as_a_new_member() {
+fn wiped_follower_rejoins_at_same_address_as_new_member() {
     let mut cluster = Cluster::running();
     let lost = a_follower(&cluster);
     cluster.kill(lost);
@@ -35,7 +35,8 @@ fn a_follower_that_loses_its_disk_comes_back_at_the_same_addresses_as_a_new_memb
     let address = cluster.peer_address(lost);
     let begun = cluster.begin(&["member", "replace", &lost.to_string(), "--with", &address, "--confirm", "test"]);
     let token = begun.token();
-    // Under its old id it cannot present the token; nor with what it wrote when it was started under it, which spends no id.
+    // It can present the token neither under its old id nor with the data that it wrote under that
+    // id. Neither attempt uses up an id.
     cluster.start_joining(lost, &token);
     assert_eq!(cluster.wait(lost).code(), Some(9), "{}", cluster.log(lost));
     cluster.forget_id(lost);
@@ -50,7 +51,8 @@ fn a_follower_that_loses_its_disk_comes_back_at_the_same_addresses_as_a_new_memb
     assert_eq!(cluster.voters(), expected);
     until("all hold the same", || cluster.same_digest());
 
-    // It has a vote now: whoever comes with its token and nothing else has lost its disk again.
+    // The node is now a voter, so presenting its token with an empty disk means that it has lost
+    // its disk again.
     let joiner = cluster.data_dir(lost).join("JOINER");
     assert!(!joiner.exists());
     cluster.kill(lost);
@@ -60,7 +62,7 @@ fn a_follower_that_loses_its_disk_comes_back_at_the_same_addresses_as_a_new_memb
 }
 
 #[test]
-fn a_copied_disk_is_refused_whether_it_claims_the_address_or_another() {
+fn copied_disk_is_refused_at_any_address() {
     let mut cluster = Cluster::running();
     let original = a_follower(&cluster);
     cluster.kill(original);
@@ -74,7 +76,7 @@ fn a_copied_disk_is_refused_whether_it_claims_the_address_or_another() {
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
     assert!(cluster.log(other).contains("runs already, at"), "{}", cluster.log(other));
 
-    // Without its configuration's word, it would be where it listens.
+    // Without `node.id`, it advertises its listen address.
     cluster.start(other);
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
     let told =
@@ -85,8 +87,9 @@ fn a_copied_disk_is_refused_whether_it_claims_the_address_or_another() {
 }
 
 #[test]
-fn a_follower_on_an_older_copy_of_its_disk_ends_and_the_others_go_on() {
-    // Only the leader to whom it has acknowledged more can know: no hitch of the machine is to bring another.
+fn follower_on_stale_disk_copy_exits_and_cluster_continues() {
+    // Only the leader that received its later acknowledgements can detect this, so prevent spurious
+    // elections.
     let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
     let (node, backup) = (a_follower(&cluster), cluster.data_dir(9));
     let sells = |cluster: &Cluster| cluster.stampede(&["order", "place", "--series", "CPN"]).status.success();
@@ -114,7 +117,7 @@ fn a_follower_on_an_older_copy_of_its_disk_ends_and_the_others_go_on() {
 }
 
 #[test]
-fn a_disk_of_a_foreign_cluster_is_refused_by_the_members_and_by_the_token() {
+fn foreign_disk_is_refused_by_members_and_by_token() {
     let (mut ours, mut theirs) = (Cluster::running(), Cluster::running());
     let node = a_follower(&ours);
     ours.kill(node);
@@ -129,5 +132,5 @@ fn a_disk_of_a_foreign_cluster_is_refused_by_the_members_and_by_the_token() {
     ours.forget_id(node);
     ours.start_joining(node, &token);
     assert_eq!(ours.wait(node).code(), Some(22), "{}", ours.log(node));
-    assert!(ours.log(node).contains("but the token is of cluster"), "{}", ours.log(node));
+    assert!(ours.log(node).contains("but the token is for cluster"), "{}", ours.log(node));
 }

@@ -1,6 +1,7 @@
-//! A node with a small disk of its own: a file system in memory that only its process sees, and that is gone when the process is.
+//! Small private disk for a node: a tmpfs that only its process sees, and that disappears with the
+//! process.
 //!
-//! Needs the right to mount: root's, or that of a user namespace.
+//! Needs permission to mount, as root or in a user namespace.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -11,10 +12,10 @@ use rustix::fs::{FallocateFlags, fallocate, statvfs};
 use crate::harness::Cluster;
 use crate::support::skip;
 
-/// How a process gets a mount table of its own: as root, or as whoever may be root in a namespace.
+/// `unshare` options for a private mount table: as root, or as root in a user namespace.
 const WAYS: [&[&str]; 2] = [&["--mount"], &["--map-root-user", "--mount"]];
-/// Lets go of the disks of drills that run meanwhile, which could not be taken away before this process ends; mounts so many
-/// mebibytes on a directory; and runs the rest.
+/// Unmounts the copies of concurrent drills' disks, which this process would otherwise keep busy.
+/// Then mounts a tmpfs of `$0` MiB on `$1`, and runs the remaining arguments.
 const SCRIPT: &str = r#"
     awk '$1 ~ "^/dev/loop" { print $2 }' /proc/self/mounts | xargs -r umount -l
     mount -t tmpfs -o size="$0"m node "$1" && shift && exec "$@""#;
@@ -25,7 +26,8 @@ fn with_disk(way: &[&str], mib: u32, at: &str) -> Command {
     command
 }
 
-/// Where nobody may mount, a test says so and shows nothing; on a machine that is there to test (`CI=true`) that is a failure.
+/// Returns `unshare` options that work here. If none do, the test is skipped, or fails with
+/// `CI=true`.
 pub(crate) fn way_to_mount() -> Option<&'static [&'static str]> {
     let folder = tempfile::tempdir().unwrap();
     let works = |way: &&&[&str]| {
@@ -39,7 +41,7 @@ pub(crate) fn way_to_mount() -> Option<&'static [&'static str]> {
     way
 }
 
-/// Mebibytes of such a disk: what a node takes at its start, and some.
+/// Disk size in MiB: a node's initial usage plus a margin.
 const DISK_MIB: u32 = 512;
 
 /// The data directory of a running node, as its process sees it.
@@ -56,7 +58,7 @@ impl OwnDisk {
         Self { at: PathBuf::from(format!("/proc/{process}/root{data}")) }
     }
 
-    /// Takes room until so many mebibytes are left.
+    /// Allocates space until `mib` MiB are free.
     pub(crate) fn leave(&self, mib: u64) {
         let stat = statvfs(&self.at).unwrap();
         let taken = (stat.f_bavail * stat.f_frsize).checked_sub(mib << 20).expect("there is more than that");
