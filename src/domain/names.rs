@@ -109,7 +109,8 @@ impl fmt::Display for PaymentName {
     }
 }
 
-/// A UUID that the buyer's side made before the first send. Ordered by its bytes, so version 7 is ordered by time.
+/// A UUID that the buyer's side made before the first send. Ordered by its bytes, so version 7 is
+/// ordered by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OrderId([u8; 16]);
 

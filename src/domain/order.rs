@@ -17,14 +17,16 @@ pub struct Order {
     pub state: OrderState,
 }
 
-/// `AwaitingPayment → Issued | Cancelled | Expired`, `Expired → Issued` (late payment, stock left), `Issued → Voided`.
+/// `AwaitingPayment → Issued | Cancelled | Expired`, `Expired → Issued` (late payment, stock left),
+/// `Issued → Voided`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OrderState {
     /// Its stamps are reserved.
     AwaitingPayment,
     Issued {
         issue: Issue,
-        /// Stamps put on documents so far, in the order of their numbers: the next one is `issue.first + stamped`.
+        /// Stamps put on documents so far, in the order of their numbers: the next one is
+        /// `issue.first + stamped`.
         stamped: u32,
     },
     Cancelled {
@@ -87,7 +89,8 @@ impl Order {
         }
     }
 
-    /// The last step from state to state: issue, cancel, expiry or void. None while it waits for its payment.
+    /// The last step from state to state: issue, cancel, expiry or void. None while it waits for
+    /// its payment.
     #[must_use]
     pub const fn settled(&self) -> Option<(Place, LedgerTime)> {
         match &self.state {

@@ -22,8 +22,8 @@ pub struct InvalidPolicy {
 }
 
 impl PolicyTerms {
-    /// In force until the first `SetPolicy`: the rules that were published for 2024 (75 % back, asked for within 3 days). It
-    /// counts as version 0.
+    /// In force until the first `SetPolicy`: the rules that were published for 2024 (75 % back,
+    /// asked for within 3 days). It counts as version 0.
     pub const INITIAL: Self = Self {
         version: 0,
         void_refund_percent: Percent::of_a_constant(limits::VOID_REFUND_PERCENT_DEFAULT),
@@ -61,14 +61,15 @@ impl PolicyTerms {
         self.void_window_ms
     }
 
-    /// An order that was issued at `issued_at` may be voided at `now`. The last moment of the window is within it: "within
-    /// 3 days" has not passed before more than 3 days have.
+    /// An order that was issued at `issued_at` may be voided at `now`. The last moment of the
+    /// window is within it: "within 3 days" has not passed before more than 3 days have.
     #[must_use]
     pub const fn allows_void(&self, issued_at: LedgerTime, now: LedgerTime) -> bool {
         now.0 <= issued_at.0.saturating_add(self.void_window_ms)
     }
 
-    /// What a void gives back of what was paid. A fraction of a rupiah is rounded up, in favour of the buyer: at least Rp1.
+    /// What a void gives back of what was paid. A fraction of a rupiah is rounded up, in favour of
+    /// the buyer: at least Rp1.
     #[must_use]
     pub fn refund_of(&self, paid: Rupiah) -> Rupiah {
         paid.percent_rounded_up(self.void_refund_percent)

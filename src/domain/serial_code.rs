@@ -6,10 +6,11 @@
 //! ```
 //!
 //! - **series**: the three ASCII characters of the series' code.
-//! - **number**: the stamp's number, nine digits of base 32, most significant first, in Crockford's alphabet
-//!   `0123456789ABCDEFGHJKMNPQRSTVWXYZ`.
-//! - **tag**: `keyed_hash(key, series as 3 ASCII bytes || number as u64, big-endian)` of BLAKE3; its first 45 bits (the most
-//!   significant bits of the first six bytes) as nine digits in the same alphabet, most significant first.
+//! - **number**: the stamp's number, nine digits of base 32, most significant first, in Crockford's
+//!   alphabet `0123456789ABCDEFGHJKMNPQRSTVWXYZ`.
+//! - **tag**: `keyed_hash(key, series as 3 ASCII bytes || number as u64, big-endian)` of BLAKE3;
+//!   its first 45 bits (the most significant bits of the first six bytes) as nine digits in the
+//!   same alphabet, most significant first.
 //! - **check**: ISO 7064 MOD 37,36 over the 21 characters before it, with `0-9A-Z` as 0 to 35. It
 //!   catches typing errors without the key.
 //!

@@ -52,7 +52,8 @@ impl Series {
         LedgerTime(now.0.saturating_add(self.payment_window_ms))
     }
 
-    /// Stamps given out so far, those that are void by now among them: the next number is `first_number` and so many.
+    /// Stamps given out so far, those that are void by now among them: the next number is
+    /// `first_number` and so many.
     #[must_use]
     pub const fn given_out(&self) -> u64 {
         self.issued + self.voided
@@ -110,8 +111,9 @@ impl SerialRange {
     }
 }
 
-/// What the operator asked for; the body that a repeated `OpenSeries` is compared with. Its last number fits in a printed code,
-/// so that no issue can run out of numbers before it runs out of stamps.
+/// What the operator asked for; the body that a repeated `OpenSeries` is compared with. Its last
+/// number fits in a printed code, so that no issue can run out of numbers before it runs out of
+/// stamps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SeriesTerms {
     code: SeriesCode,
@@ -147,7 +149,8 @@ impl SeriesTerms {
     ) -> Result<Self, InvalidTerm> {
         let within = |field, got, min, max| checked_range(got, min, max).map_err(|limit| InvalidTerm { field, limit });
         let capacity = within("capacity", capacity.into(), 1, limits::SERIES_CAPACITY_MAX)?;
-        // The last number is first + capacity - 1: without the 1 here the highest number could never be issued.
+        // The last number is first + capacity - 1: without the 1 here the highest number could
+        // never be issued.
         let numbers_left = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
         within("capacity", capacity.into(), 1, numbers_left)?;
         let face_value = within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;

@@ -41,7 +41,8 @@ pub struct Totals {
     pub ledger_time: LedgerTime,
 }
 
-/// Recorded payments by what became of them. All but the applied ones fell due, whether they are paid back by now or not.
+/// Recorded payments by what became of them. All but the applied ones fell due, whether they are
+/// paid back by now or not.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PaymentCounts {
     pub applied: u64,

@@ -11,7 +11,8 @@ use crate::domain::order::OrderState;
 use crate::domain::series::Series;
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, limit: u32) -> Result<Decision, V::Error> {
-    // `expiring` includes orders whose expiry is `now` itself: the buyer was told that the order does not expire *before* it.
+    // `expiring` includes orders whose expiry is `now` itself: the buyer was told that the order
+    // does not expire *before* it.
     let due = view.expiring(step.now, usize::try_from(limit).expect("32 bits fit"))?;
     let count = u32::try_from(due.len()).expect("at most `limit` orders");
     if count == 0 {

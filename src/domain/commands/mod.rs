@@ -23,7 +23,8 @@ use super::policy::PolicyTerms;
 use super::series::Series;
 use super::totals::Totals;
 
-/// Decides one command at `place`, with the ledger's clock at `now` (already clamped: never before the ledger's time).
+/// Decides one command at `place`, with the ledger's clock at `now` (already clamped: never before
+/// the ledger's time).
 ///
 /// # Errors
 /// The view could not be read. A refusal is an outcome, not an error.

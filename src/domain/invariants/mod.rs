@@ -89,7 +89,8 @@ pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
     .concat()
 }
 
-/// A small ledger with an order in every state, made by the commands, for the predicates' own tests.
+/// A small ledger with an order in every state, made by the commands, for the predicates' own
+/// tests.
 #[cfg(test)]
 mod fixture {
     use crate::domain::series::SeriesTerms;

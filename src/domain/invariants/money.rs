@@ -35,7 +35,8 @@ pub fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
     vec![Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded }]
 }
 
-/// An order costs its quantity times the face value, and the payment that issued it was exactly that.
+/// An order costs its quantity times the face value, and the payment that issued it was exactly
+/// that.
 #[must_use]
 pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Violation> {
     let wrong = ledger.all_orders().filter(|order| {

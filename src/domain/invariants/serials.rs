@@ -29,8 +29,8 @@ pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
     found
 }
 
-/// Every stamp lies in `first_number .. first_number + issued + voided`. With no stamp twice and as many stamps as the series says
-/// ([`super::stock_adds_up`]), this run has no gap.
+/// Every stamp lies in `first_number .. first_number + issued + voided`. With no stamp twice and as
+/// many stamps as the series says ([`super::stock_adds_up`]), this run has no gap.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
     let outside = ledger.all_orders().filter(|order| {
@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn overlap_with_non_adjacent_range_is_detected() {
-        // In the order of their first stamps: 100..110, 103..106, 106..109, 107..110. The first shares with each of the others.
+        // In the order of their first stamps: 100..110, 103..106, 106..109, 107..110. The first
+        // shares with each of the others.
         let mut ledger = with_first(103);
         ledger.damage_order(ISSUED, |order| order.quantity = Quantity::new(10).expect("valid"));
         let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();

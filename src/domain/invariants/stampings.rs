@@ -27,7 +27,8 @@ pub fn a_document_has_one_stamp(ledger: &MemoryLedger) -> Vec<Violation> {
         let order = ledger.peek_order(stamping.order);
         let is_its_own = |order: &crate::domain::Order| {
             let OrderState::Issued { issue, stamped } = &order.state else { return false };
-            // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
+            // The used ones are the first of the range: the end is exclusive, because `stamped`
+            // counts.
             let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.quantity.get()));
             order.series == stamping.series && used.contains(&stamping.number.get())
         };

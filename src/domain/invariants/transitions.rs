@@ -62,7 +62,8 @@ mod tests {
             OrderState::Voided { issue: issue.clone(), place, at },
             OrderState::Issued { issue, stamped: 1 },
         ];
-        // Rows: from; columns: to, by any number of transitions; in the order of `states`. A state may stay.
+        // Rows: from; columns: to, by any number of transitions; in the order of `states`. A state
+        // may stay.
         let drawn = [
             [1, 1, 1, 1, 1, 1],
             [0, 1, 0, 0, 1, 1],

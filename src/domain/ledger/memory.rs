@@ -26,8 +26,8 @@ pub struct MemoryLedger {
     totals: Option<Totals>,
     /// Orders that wait for their payment.
     expiry: BTreeSet<(LedgerTime, OrderId)>,
-    /// Issued orders by their first stamp. Ranges do not overlap, so the last one that starts at or before a number is the
-    /// only one that can hold it.
+    /// Issued orders by their first stamp. Ranges do not overlap, so the last one that starts at or
+    /// before a number is the only one that can hold it.
     issued: BTreeMap<(SeriesCode, StampNumber), OrderId>,
     documents: BTreeMap<(SeriesCode, StampNumber), DocumentDigest>,
     /// Refunds that are not settled.

@@ -20,7 +20,8 @@ use super::series::Series;
 use super::stamping::Stamping;
 use super::totals::Totals;
 
-/// A consistent state of the ledger. An error means that the state could not be read, never that a record is absent.
+/// A consistent state of the ledger. An error means that the state could not be read, never that a
+/// record is absent.
 pub trait LedgerView {
     type Error;
 
@@ -36,7 +37,8 @@ pub trait LedgerView {
     /// By version, from 1: also those that are no longer in force.
     fn policy(&self, version: u32) -> Result<Option<Policy>, Self::Error>;
     fn totals(&self) -> Result<Totals, Self::Error>;
-    /// Orders that wait for their payment and may expire at `until`, oldest expiry first (then by id), at most `limit`.
+    /// Orders that wait for their payment and may expire at `until`, oldest expiry first (then by
+    /// id), at most `limit`.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Self::Error>;
     /// The order that a stamp is issued to.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Self::Error>;

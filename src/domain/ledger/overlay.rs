@@ -161,8 +161,8 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
             + self.totals.get_mut().edited.len()
     }
 
-    /// The net edits since the last call: one for each record that was changed, in the order of [`Change`], each kind
-    /// by key.
+    /// The net edits since the last call: one for each record that was changed, in the order of
+    /// [`Change`], each kind by key.
     pub fn take_edits(&mut self) -> Vec<Edit> {
         let mut edits = Vec::with_capacity(self.edited());
         self.series.get_mut().take_edits(&mut edits, Change::Series);
