@@ -1,10 +1,11 @@
-//! The one table of errors: what a caller may be told, with which gRPC code, and whether the call can have had an effect.
+//! Table of API errors: each reason, its gRPC code, and whether the call may have taken effect.
 //!
-//! Every error of the API is a [`Failure`] with a [`Reason`]; [`Failure::status`] makes a unary answer of it, and
-//! [`Failure::command_error`] the answer to one command of a batch, both from the same row. The reasons are documented for
-//! callers at the head of `proto/stampede/v1/issuance.proto`; the table test holds the two together.
+//! Every API error is a [`Failure`] with a [`Reason`]. [`Failure::status`] turns it into the status
+//! of a call, and [`Failure::command_error`] into the result of one command in a batch. Both use
+//! the same row. The reasons are documented for clients at the top of
+//! `proto/stampede/v1/issuance.proto`, and a test keeps the two in sync.
 //!
-//! What this file does not decide: whether something happened. Consensus says so; here it only gets its name.
+//! Consensus decides whether a command took effect. This module only names the result.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -21,22 +22,22 @@ use crate::planted::Bug;
 use crate::proto::v1;
 use crate::storage::cluster::ClusterRefusal;
 
-/// Of `google.rpc.ErrorInfo`.
+/// The `domain` of `google.rpc.ErrorInfo`.
 pub const ERROR_DOMAIN: &str = "stampede";
 
-/// Whether the call can have had an effect.
+/// Effect that a failed call may have had.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// It had none and never will.
+    /// The call had no effect and never will.
     None,
-    /// Nothing was proposed: send it again.
+    /// Nothing was proposed. The client should retry.
     Retry,
-    /// It may have happened: send it again, or ask by id.
+    /// The call may have taken effect. The client should retry, or look the result up by id.
     Unknown,
 }
 
 impl Effect {
-    /// Of the metadata `effect`.
+    /// Returns the value of the `effect` metadata key.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -49,14 +50,14 @@ impl Effect {
 
 macro_rules! reasons {
     ($( $(#[doc = $doc:literal])* $reason:ident $name:literal $code:ident $effect:ident; )*) => {
-        /// Why a call has no success to report. Names are stable; so is what each says of its effect.
+        /// Cause of a failed call. The names and their effects are stable.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Reason { $( $(#[doc = $doc])* $reason, )* }
 
         impl Reason {
             pub const ALL: &[Self] = &[ $( Self::$reason, )* ];
 
-            /// On the wire.
+            /// Returns the name on the wire.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $( Self::$reason => $name, )* }
@@ -70,7 +71,7 @@ macro_rules! reasons {
             #[must_use]
             pub fn effect(self) -> Effect {
                 let effect = match self { $( Self::$reason => Effect::$effect, )* };
-                // Planted bug 11: an unknown outcome is told as a refusal.
+                // Planted bug 11: report an unknown outcome as a rejection.
                 if Bug::TimeoutAsRejection.is_active() && effect == Effect::Unknown { Effect::None } else { effect }
             }
         }
@@ -78,9 +79,9 @@ macro_rules! reasons {
 }
 
 reasons! {
-    /// A field breaks a limit; nothing was proposed.
+    /// A field violates a limit. Nothing was proposed.
     InvalidField "INVALID_FIELD" InvalidArgument None;
-    // The ledger's refusals, in their order of precedence.
+    // Refusals by the ledger, in order of precedence.
     SeriesReused "SERIES_REUSED" AlreadyExists None;
     OrderIdReused "ORDER_ID_REUSED" AlreadyExists None;
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
@@ -100,9 +101,9 @@ reasons! {
     VoidWindowClosed "VOID_WINDOW_CLOSED" FailedPrecondition None;
     RefundAmountWrong "REFUND_AMOUNT_WRONG" FailedPrecondition None;
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" FailedPrecondition None;
-    // Of reads.
+    // Reads.
     PaymentUnknown "PAYMENT_UNKNOWN" NotFound None;
-    // Of the operators' calls.
+    // Admin calls.
     AlreadyInitialized "ALREADY_INITIALIZED" FailedPrecondition None;
     MembersInvalid "MEMBERS_INVALID" FailedPrecondition None;
     NotEligible "NOT_ELIGIBLE" FailedPrecondition None;
@@ -116,14 +117,14 @@ reasons! {
     MembersFull "MEMBERS_FULL" FailedPrecondition None;
     MemberBehind "MEMBER_BEHIND" FailedPrecondition None;
     QuorumAtRisk "QUORUM_AT_RISK" FailedPrecondition None;
-    // Of peers.
+    // Peer calls.
     SameNode "SAME_NODE" PermissionDenied None;
     OtherCluster "OTHER_CLUSTER" PermissionDenied None;
     PeerRefused "PEER_REFUSED" FailedPrecondition None;
     MemberRemoved "MEMBER_REMOVED" PermissionDenied None;
     DiskCopied "DISK_COPIED" PermissionDenied None;
     TokenRefused "TOKEN_REFUSED" PermissionDenied None;
-    // Not done: send it again.
+    // Not executed: retry.
     NoLeader "NO_LEADER" Unavailable Retry;
     LeaderUnreachable "LEADER_UNREACHABLE" Unavailable Retry;
     Overloaded "OVERLOADED" ResourceExhausted Retry;
@@ -132,7 +133,7 @@ reasons! {
     Draining "DRAINING" Unavailable Retry;
     LedgerDiffers "LEDGER_DIFFERS" Unavailable Retry;
     NotLeader "NOT_LEADER" FailedPrecondition Retry;
-    // It may have happened.
+    // May have taken effect.
     OutcomeUnknown "OUTCOME_UNKNOWN" DeadlineExceeded Unknown;
     LeaderChanged "LEADER_CHANGED" Unavailable Unknown;
     SerialKeyMismatch "SERIAL_KEY_MISMATCH" Internal Unknown;
@@ -141,23 +142,23 @@ reasons! {
     InitIncomplete "INIT_INCOMPLETE" Unavailable Unknown;
 }
 
-/// One error, before it is put on the wire.
+/// API error, before it is converted for the wire.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub reason: Reason,
-    /// For people; lower case, no full stop.
+    /// Human-readable text: lower case, no full stop.
     pub message: String,
-    /// The field that is bad, or that differs.
+    /// The field that is invalid, or that differs from an earlier request.
     pub field: Option<String>,
-    /// Of a refusal by the ledger, and of what was executed and could not be answered.
+    /// Set if the ledger refused the command, or executed it but no response could be built.
     pub receipt: Option<v1::Receipt>,
-    /// Id of the leader, if it is known, and its client address, if that is.
+    /// The leader's id and client address, as far as they are known.
     leader: Option<Box<(u64, Option<String>)>>,
-    /// Metadata beyond what the fields above say.
+    /// Additional metadata.
     more: Vec<(&'static str, String)>,
-    /// Kind and name of what was looked for or stands in the way.
+    /// Kind and name of the resource that is missing or in conflict.
     resource: Option<(&'static str, String)>,
-    /// When to send it again, of what was not done.
+    /// Suggested delay before retrying a call that was not executed.
     retry_delay: Option<Duration>,
 }
 
@@ -174,7 +175,8 @@ impl Failure {
         Self { reason, message, field: None, receipt: None, leader: None, more: Vec::new(), resource: None, retry_delay }
     }
 
-    /// `field` by its path on the wire; `limit` says what is allowed, such as "must be 1 to 10000, is 0".
+    /// Creates an `INVALID_FIELD` error. `field` is the path on the wire, and `limit` says what is
+    /// allowed, such as "must be 1 to 10000, is 0".
     #[must_use]
     pub fn invalid(field: impl Into<String>, limit: impl std::fmt::Display) -> Self {
         let field = field.into();
@@ -207,21 +209,21 @@ impl Failure {
         Self { field: refusal.field().map(str::to_owned), receipt, ..Self::new(reason, refusal.to_string()) }
     }
 
-    /// Names the leader, as far as it is known, so that the caller can go there at once.
+    /// Names the leader, as far as it is known, so that the client can go straight to it.
     #[must_use]
     pub fn with_leader(mut self, id: Option<u64>, address: Option<String>) -> Self {
         self.leader = id.map(|id| Box::new((id, address)));
         self
     }
 
-    /// The command was executed, at the place that `receipt` names: only its answer failed.
+    /// Marks the command as executed at the position in `receipt`: only its response failed.
     #[must_use]
     pub fn of_executed(mut self, receipt: v1::Receipt) -> Self {
         self.receipt = Some(receipt);
         self
     }
 
-    /// `kind` is a noun of the glossary, such as "order".
+    /// Names the resource concerned. `kind` is a noun from the glossary, such as "order".
     #[must_use]
     pub fn about(mut self, kind: &'static str, name: impl Into<String>) -> Self {
         self.resource = Some((kind, name.into()));
@@ -234,14 +236,14 @@ impl Failure {
         self
     }
 
-    /// Other than its reason has for all.
+    /// Overrides the reason's default retry delay.
     #[must_use]
     pub fn with_retry_delay(mut self, delay: Duration) -> Self {
         self.retry_delay = Some(delay);
         self
     }
 
-    /// Of `google.rpc.ErrorInfo`.
+    /// Returns the `metadata` of `google.rpc.ErrorInfo`.
     fn metadata(&self) -> HashMap<String, String> {
         let mut metadata = HashMap::from([("effect".to_owned(), self.reason.effect().name().to_owned())]);
         let mut tell = |key: &str, value: String| drop(metadata.insert(key.to_owned(), value));
@@ -263,7 +265,7 @@ impl Failure {
         metadata
     }
 
-    /// As the answer to a call of its own.
+    /// Converts the error to the status of a whole call.
     #[must_use]
     pub fn status(self) -> Status {
         let mut details = ErrorDetails::with_error_info(self.reason.name(), ERROR_DOMAIN, self.metadata());
@@ -281,13 +283,13 @@ impl Failure {
         Status::with_error_details(self.reason.code(), self.message, details)
     }
 
-    /// As a part of an answer over HTTP: the JSON form of `google.rpc.ErrorInfo`.
+    /// Returns the JSON form of `google.rpc.ErrorInfo`, for use in an HTTP response.
     #[must_use]
     pub fn error_info(&self) -> serde_json::Value {
         serde_json::json!({ "reason": self.reason.name(), "domain": ERROR_DOMAIN, "metadata": self.metadata() })
     }
 
-    /// As the answer to one command of a batch.
+    /// Converts the error to the result of one command in a batch.
     #[must_use]
     pub fn command_error(&self) -> v1::CommandError {
         let effect = match self.reason.effect() {
@@ -355,7 +357,7 @@ impl From<InitError> for Failure {
     fn from(error: InitError) -> Self {
         let reason = match &error {
             InitError::AlreadyInitialized => Reason::AlreadyInitialized,
-            // By then every member has been taken in.
+            // Every member has already joined at this point.
             InitError::Members(_) => Reason::InitIncomplete,
             InitError::Stopped(_) => Reason::NodeStopped,
         };
@@ -429,7 +431,8 @@ mod tests {
         include_str!("../../proto/stampede/raft/v1/raft.proto"),
     );
 
-    /// Rows of the tables in the comments, `CODE REASON effect`. A row without an effect is of a table whose head says none.
+    /// Parses the `CODE REASON effect` rows in the proto comments. A row without an effect belongs
+    /// to a table whose heading says that there is none.
     fn documented() -> Vec<(&'static str, &'static str, &'static str)> {
         let row = |line: &'static str| {
             let mut words = line.trim().strip_prefix("//")?.split_whitespace();
@@ -442,7 +445,7 @@ mod tests {
         PROTO.lines().filter_map(row).collect()
     }
 
-    /// `InvalidArgument` is `INVALID_ARGUMENT`.
+    /// Converts `InvalidArgument` to `INVALID_ARGUMENT`.
     fn written(code: Code) -> String {
         let mut name = String::new();
         for c in format!("{code:?}").chars() {
@@ -455,22 +458,22 @@ mod tests {
     }
 
     #[test]
-    fn every_reason_is_documented_with_its_code_and_effect_and_no_other_is() {
+    fn reasons_match_the_proto_documentation() {
         let documented = documented();
         for reason in Reason::ALL {
             let rows: Vec<_> = documented.iter().filter(|row| row.1 == reason.name()).collect();
-            assert!(!rows.is_empty(), "{} stands in no table of a proto file", reason.name());
+            assert!(!rows.is_empty(), "{} is not in any table of the proto files", reason.name());
             for (code, _, effect) in rows {
                 assert_eq!((*code, *effect), (written(reason.code()).as_str(), reason.effect().name()), "{}", reason.name());
             }
         }
         for (_, name, _) in documented {
-            assert!(Reason::ALL.iter().any(|reason| reason.name() == name), "{name} is documented and never told");
+            assert!(Reason::ALL.iter().any(|reason| reason.name() == name), "{name} is documented but never returned");
         }
     }
 
     #[test]
-    fn a_refusal_keeps_its_name_on_the_wire_and_has_no_effect() {
+    fn refusal_keeps_its_name_and_has_no_effect() {
         let refusals = [
             Refusal::SeriesReused { field: "capacity" },
             Refusal::OrderIdReused { field: "quantity" },

@@ -1,7 +1,7 @@
-//! `stampede.v1.IssuanceService`: portals, payment gateways, look-ups.
+//! `stampede.v1.IssuanceService`: the API for portals, payment gateways and look-ups.
 //!
-//! The three forms of a write (a call, a batch, a stream of batches) differ in what they carry, not in what happens: all go through
-//! [`Edge`].
+//! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
+//! all go through [`Edge`].
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use crate::domain::serial_code::{self, Forged};
 use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber};
 use crate::limits;
 use crate::proto::v1;
-use crate::proto::v1::command_result::Result as Answer;
+use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
 use crate::storage::codec::corrupt;
 use crate::transport::errors::{Failure, Reason};
@@ -25,25 +25,26 @@ use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::{Call, CallMetrics};
 use crate::transport::wire::{self, deadline, validate};
 
-/// A printed code begins with its series.
+/// A serial code starts with its series code.
 const SERIES_CHARS: usize = 3;
 
 pub struct Issuance<N> {
-    edge: Edge<N>,
+    handler: Edge<N>,
     calls: Arc<CallMetrics>,
-    /// True once the port is closing: streams end after what is under way.
+    /// Becomes true when the port closes. Streams then end after the batches in flight.
     stop: watch::Receiver<bool>,
 }
 
 impl<N: LedgerNode> Issuance<N> {
     #[must_use]
-    pub fn new(edge: Edge<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
-        Self { edge, calls, stop }
+    pub fn new(handler: Edge<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
+        Self { handler, calls, stop }
     }
 }
 
 impl<N: LedgerNode> Issuance<N> {
-    /// Of a code that this node's key made: if the series was opened with another key, it is no code of the series.
+    /// Looks up a code that this node's key verifies. If the series was opened with a different
+    /// key, the code is not a valid code of that series.
     async fn status_of(
         &self,
         series: SeriesCode,
@@ -63,9 +64,9 @@ impl<N: LedgerNode> Issuance<N> {
             };
             Ok((view.series(series)?, Some(order), stamping))
         };
-        let (mark, (series, order, stamping)) = self.edge.read(consistency, within, look_up).await?;
+        let (mark, (series, order, stamping)) = self.handler.read(consistency, within, look_up).await?;
         if let Some(series) = series {
-            self.edge.learn(&series)?;
+            self.handler.learn(&series)?;
         }
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
         let Some(order) = order else {
@@ -88,9 +89,9 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
-/// The answer came, but of another command: a bug of ours.
+/// Error for a reply that belongs to another kind of command, which is a bug.
 fn misanswered() -> Status {
-    Failure::new(Reason::OutcomeUnknown, "the ledger's answer does not fit the command").status()
+    Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
 }
 
 #[tonic::async_trait]
@@ -101,8 +102,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::within(request.metadata());
                 let command = validate::place_order(request.get_ref()).map_err(Failure::from)?;
-                match self.edge.submit_one(command, within).await {
-                    Ok(Answer::PlaceOrder(response)) => Ok(Response::new(response)),
+                match self.handler.submit_one(command, within).await {
+                    Ok(CommandResponse::PlaceOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(misanswered()),
                     Err(failure) => {
                         if failure.reason == Reason::StockExhausted {
@@ -124,8 +125,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::within(request.metadata());
                 let command = validate::record_payment(request.get_ref()).map_err(Failure::from)?;
-                match self.edge.submit_one(command, within).await {
-                    Ok(Answer::RecordPayment(response)) => Ok(Response::new(response)),
+                match self.handler.submit_one(command, within).await {
+                    Ok(CommandResponse::RecordPayment(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(misanswered()),
                     Err(failure) => Err(failure.about("payment", &request.get_ref().payment_id).status()),
                 }
@@ -142,8 +143,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::within(request.metadata());
                 let command = validate::cancel_order(request.get_ref()).map_err(Failure::from)?;
-                match self.edge.submit_one(command, within).await {
-                    Ok(Answer::CancelOrder(response)) => Ok(Response::new(response)),
+                match self.handler.submit_one(command, within).await {
+                    Ok(CommandResponse::CancelOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(misanswered()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
@@ -157,8 +158,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::within(request.metadata());
                 let command = validate::void_order(request.get_ref()).map_err(Failure::from)?;
-                match self.edge.submit_one(command, within).await {
-                    Ok(Answer::VoidOrder(response)) => Ok(Response::new(response)),
+                match self.handler.submit_one(command, within).await {
+                    Ok(CommandResponse::VoidOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(misanswered()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
@@ -175,8 +176,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::within(request.metadata());
                 let command = validate::stamp_document(request.get_ref()).map_err(Failure::from)?;
-                match self.edge.submit_one(command, within).await {
-                    Ok(Answer::StampDocument(response)) => Ok(Response::new(response)),
+                match self.handler.submit_one(command, within).await {
+                    Ok(CommandResponse::StampDocument(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(misanswered()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
@@ -193,7 +194,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let request = request.get_ref();
                 let id = validate::order_id(&request.order_id).map_err(Failure::from)?;
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
-                let (mark, found) = self.edge.read(consistency, within, move |view| view.order(id)).await?;
+                let (mark, found) = self.handler.read(consistency, within, move |view| view.order(id)).await?;
                 let Some(order) = found else {
                     let message = format!("no order {id} as of index {}", mark.read_index);
                     return Err(Failure::new(Reason::OrderUnknown, message)
@@ -202,7 +203,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                         .status());
                 };
                 let codes = match order.serials() {
-                    Some(range) => self.edge.printed(&range, until, &mut CodeRoom::of_an_answer()).await?.codes,
+                    Some(range) => self.handler.printed(&range, until, &mut CodeRoom::of_an_answer()).await?.codes,
                     None => Vec::new(),
                 };
                 Ok(Response::new(v1::GetOrderResponse { mark: Some(mark), order: Some(wire::order(&order, codes)) }))
@@ -220,7 +221,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let asked = name.clone();
                 let look_up = move |view: &N::View| Ok((view.payment(&asked)?, view.refund(&asked)?));
-                let (mark, (payment, refund)) = self.edge.read(consistency, within, look_up).await?;
+                let (mark, (payment, refund)) = self.handler.read(consistency, within, look_up).await?;
                 let Some(payment) = payment else {
                     let message = format!("no payment {name} as of index {}", mark.read_index);
                     return Err(Failure::new(Reason::PaymentUnknown, message)
@@ -246,14 +247,14 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let request = request.get_ref();
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let document = validate::asked_document(&request.document_sha256).map_err(Failure::from)?;
-                let verified = serial_code::verify(self.edge.key(), &request.code);
+                let verified = serial_code::verify(self.handler.key(), &request.code);
                 let response = match verified {
                     Ok((series, number)) => self.status_of(series, number, document, consistency, within).await?,
                     Err(forged) => {
                         if let (Forged::NotOurs, Some(Ok(series))) =
                             (forged, request.code.get(..SERIES_CHARS).map(SeriesCode::new))
                         {
-                            self.edge.check_own_key(Some(series), until).await?;
+                            self.handler.check_own_key(Some(series), until).await?;
                         }
                         v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
                     }
@@ -273,7 +274,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let within = deadline::within(request.metadata());
                 let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
-                Ok(Response::new(self.edge.submit_batch(batch, None, within).await))
+                Ok(Response::new(self.handler.submit_batch(batch, None, within).await))
             })
             .await
     }
@@ -287,42 +288,43 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::asked(request.metadata()).map(|asked| Instant::now() + asked);
         let batches = batches_until_the_end(request.into_inner(), self.stop.clone());
-        let (edge, order) = (self.edge.clone(), StreamOrder::default());
-        // Driven by the caller's reading: with that many answers unread, no further batch is taken in. Nobody else waits. Each is
-        // polled first in its turn.
-        let answers = batches
-            .map(move |batch| answer_batch(edge.clone(), order.clone(), batch, ends))
+        let (handler, order) = (self.handler.clone(), StreamOrder::default());
+        // The client's reading drives the stream: with this many responses unread, no further batch
+        // is accepted. Other clients are not affected. Batches are first polled in arrival order.
+        let responses = batches
+            .map(move |batch| answer_batch(handler.clone(), order.clone(), batch, ends))
             .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
-        Ok(Response::new(ended_by_the_first_error(answers.boxed(), call)))
+        Ok(Response::new(ended_by_the_first_error(responses.boxed(), call)))
     }
 }
 
-/// A batch that was taken in, and its share of what a stream may have under way, until it is answered.
+/// An admitted batch, with its share of the stream's in-flight limit, held until it is answered.
 type TakenIn = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
 
 async fn answer_batch<N: LedgerNode>(
-    edge: Edge<N>,
+    handler: Edge<N>,
     order: StreamOrder,
     batch: Result<TakenIn, Status>,
     ends: Option<Instant>,
 ) -> Result<v1::SubmitBatchResponse, Status> {
     let (batch, _share) = batch?;
     let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| ends.saturating_duration_since(Instant::now()));
-    Ok(edge.submit_batch(batch, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
+    Ok(handler.submit_batch(batch, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
 }
 
-/// The batches of a stream up to the first that is refused as a whole, the port's closing, or the caller's end. Each waits until
-/// its commands may be under way; those behind it wait at the caller.
+/// Yields a stream's batches until one is rejected as a whole, the port closes or the client
+/// finishes. Each batch waits until its commands fit the in-flight limit, and later batches wait at
+/// the client.
 fn batches_until_the_end(
     incoming: Streaming<v1::SubmitBatchRequest>,
     stop: watch::Receiver<bool>,
 ) -> impl futures_util::Stream<Item = Result<TakenIn, Status>> + Send {
-    let room = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
+    let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
     let batches = stream::unfold(Some((incoming, stop)), |state| async move {
         let (mut incoming, mut stop) = state?;
         let next = tokio::select! {
             biased;
-            // A sender that is gone will not close anything: go on reading.
+            // A dropped sender is not a stop signal, so keep reading.
             Ok(_) = stop.wait_for(|stop| *stop) => {
                 Err(Failure::new(Reason::Draining, "the node is stopping: later batches were not read").status())
             }
@@ -338,31 +340,31 @@ fn batches_until_the_end(
         Some((next, rest))
     });
     batches.then(move |batch| {
-        let room = room.clone();
+        let in_flight = in_flight.clone();
         async move {
             let batch = batch?;
-            // At most `BATCH_COMMANDS_MAX`: always to be had in the end.
+            // At most `BATCH_COMMANDS_MAX`, so the permits always become available eventually.
             let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
-            let share = room.acquire_many_owned(commands).await.expect("nobody closes it");
+            let share = in_flight.acquire_many_owned(commands).await.expect("the semaphore is never closed");
             Ok((batch, share))
         }
     })
 }
 
-/// Answers of batches in flight come before the error that ends the stream: it is kept until they are through.
+/// Defers the error that ends the stream until the batches in flight have been answered.
 fn ended_by_the_first_error(
-    answers: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
+    responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
     call: Call,
 ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
-    let state = (answers, Some(call), None::<Status>);
-    stream::unfold(state, |(mut answers, mut call, mut error)| async move {
+    let state = (responses, Some(call), None::<Status>);
+    stream::unfold(state, |(mut responses, mut call, mut error)| async move {
         loop {
-            match answers.next().await {
-                Some(Ok(answer)) => return Some((Ok(answer), (answers, call, error))),
+            match responses.next().await {
+                Some(Ok(response)) => return Some((Ok(response), (responses, call, error))),
                 Some(Err(status)) => error = Some(status),
                 None => {
                     call.take()?.end(error.as_ref().map_or(Code::Ok, Status::code));
-                    return error.take().map(|status| (Err(status), (answers, None, None)));
+                    return error.take().map(|status| (Err(status), (responses, None, None)));
                 }
             }
         }

@@ -1,5 +1,7 @@
-//! What the client services ask of a node. [`crate::consensus::Node`] is the one that counts; tests bring one whose answers
-//! are scripted, for what a healthy cluster does not show.
+//! Interface between the client services and a node.
+//!
+//! [`crate::consensus::Node`] is the real implementation. Tests use a scripted one for the cases
+//! that a healthy cluster does not produce.
 
 use std::future::Future;
 use std::time::Duration;
@@ -12,7 +14,7 @@ use crate::domain::{Command, LedgerView};
 use crate::storage::{LedgerStore, LogStore, RocksLedger, RocksLog, StorageError};
 use crate::transport::peers::GrpcPeers;
 
-/// The node of production.
+/// The node type used in production.
 pub type ClusterNode = Node<TokioRuntime, RocksLog, RocksLedger, GrpcPeers>;
 
 pub trait LedgerNode: Clone + Send + Sync + 'static {
@@ -38,7 +40,7 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
-    /// Counts a call that was turned away before it was submitted.
+    /// Counts a call that was shed before it was submitted.
     fn shed(&self, _class: Class) {}
 
     /// See [`Node::refuses_new_orders`].
@@ -46,10 +48,10 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         false
     }
 
-    /// Counts a new order that was turned away before it was submitted, because the disks are low.
+    /// Counts a new order that was rejected before it was submitted because disk space is low.
     fn disk_low(&self) {}
 
-    /// Where clients reach a member.
+    /// Returns a member's client address.
     fn client_address(&self, node_id: u64) -> Option<String>;
 }
 

@@ -1,14 +1,25 @@
-//! What a node answers on: three ports of gRPC, one of HTTP, and its calls to other nodes.
+//! Network layer of a node: three gRPC ports, one HTTP port, and the client for calls to peers.
 //!
-//! The only place that parses what callers send (`validate`) and the only one that names an error on the wire (`errors`). What a
-//! call means is the domain's affair, where it is executed is consensus': a service here converts, asks the node, converts back.
+//! A service converts a request, calls the node, and converts the result back. The domain defines
+//! what a call means, and consensus decides where it runs. Only [`wire::validate`] parses client
+//! input, and only [`errors`] names an error on the wire.
 //!
-//! - client port: `IssuanceService` ([`issuance`]); writes of all three forms share one path ([`edge`]).
-//! - operators' port: `AdminService` ([`admin`]), `MemberService` ([`members`]), `SupportService` ([`support`]).
-//! - webhook port: notices of payment gateways over HTTP ([`gateways`]).
-//! - peers' port: `PeerService` ([`peers`]), and [`peers::GrpcPeers`], the other end of it.
+//! Services, by port:
+//! - [`issuance`]: `IssuanceService` on the client port.
+//! - [`admin`]: `AdminService`, `MemberService` and `SupportService` on the admin port.
+//! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
+//! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
+//!   identity and the join protocol.
 //!
-//! Not here: TLS and roles (they come with the transport security), the HTTP port of metrics and probes (`operations`).
+//! Shared parts, in the order in which a client call meets them:
+//! - [`server`]: sets up the gRPC ports, with health checks and reflection.
+//! - `connection`: accepts connections, serves HTTP/2 and bounds send buffers.
+//! - `admission`: admission control, with concurrency limits, body limits and load shedding.
+//! - [`wire`]: deadlines, request validation and conversion to protobuf messages.
+//! - [`handler`]: the one path of every write and read, which ends at a [`LedgerNode`].
+//! - [`errors`] and [`metrics`]: the table of errors and the call metrics.
+//!
+//! TLS and roles are not implemented yet. The HTTP port for metrics and probes is in `operations`.
 
 pub mod admin;
 mod admission;

@@ -1,4 +1,4 @@
-//! `stampede.raft.v1.PeerService`: other nodes' calls, admitted and handed to consensus.
+//! `stampede.raft.v1.PeerService`: checks calls from other nodes and passes them to consensus.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -37,7 +37,8 @@ pub struct Peers {
     identity: ClusterIdentity,
     calls: Arc<CallMetrics>,
     on_storage_error: OnStorageError,
-    /// True once the port is closing: streams of peers end, they have no end of their own.
+    /// Becomes true when the port closes. It ends the peers' streams, which never end by
+    /// themselves.
     stop: watch::Receiver<bool>,
 }
 
@@ -76,7 +77,7 @@ impl Peers {
     }
 }
 
-/// The transfer broke, not this node: nothing has replaced anything.
+/// Error for a failed snapshot transfer. This node is healthy, and none of its state was replaced.
 fn broken(message: impl Into<String>) -> Status {
     Failure::new(Reason::PeerRefused, message).status()
 }
@@ -90,7 +91,7 @@ impl PeerService for Peers {
         self.admit_member(request.metadata())?;
         let incoming = request.into_inner();
         let stopped = stopped(self.stop.clone());
-        // A broken request ends the stream: going on behind it would lose its entries.
+        // A broken request ends the stream, because skipping it would lose its entries.
         let unread = Arc::new(Mutex::new(None));
         let found = unread.clone();
         let requests = incoming
@@ -99,14 +100,15 @@ impl PeerService for Peers {
                 std::future::ready(request.ok())
             })
             .take_until(stopped);
-        let answers = self.node.on_append(requests.boxed()).map(|answer| answer.map_err(|error| Failure::from(error).status()));
+        let responses =
+            self.node.on_append(requests.boxed()).map(|response| response.map_err(|error| Failure::from(error).status()));
         let end = stream::once(async move {
             let status = unread.lock().take();
             call.end(status.as_ref().map_or(Code::Ok, Status::code));
             status
         });
         let end = end.filter_map(|status| std::future::ready(status.map(Err)));
-        Ok(Response::new(answers.chain(end).boxed()))
+        Ok(Response::new(responses.chain(end).boxed()))
     }
 
     async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {
@@ -115,7 +117,8 @@ impl PeerService for Peers {
             .count(async {
                 let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.tell(request.metadata())?;
                 let status = self.node.status();
-                // A vote counts: it is given only once some member has begun the log.
+                // A term above 0 counts too: a vote is granted only after some member has started
+                // the log.
                 let made = status.initialized || status.term > 0;
                 Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made }))
             })
@@ -169,7 +172,7 @@ impl PeerService for Peers {
                 self.admit_member(request.metadata())?;
                 let mut parts = request.into_inner();
                 let Some(Part::Header(header)) = parts.message().await?.and_then(|first| first.part) else {
-                    return Err(broken("a snapshot begins with its header"));
+                    return Err(broken("a snapshot must start with its header"));
                 };
                 let manifest = header.manifest.ok_or_else(|| broken("the snapshot has no manifest"))?;
                 let receiver = self.node.ledger().receive_snapshot(manifest);
@@ -178,12 +181,13 @@ impl PeerService for Peers {
                 loop {
                     let part = tokio::select! {
                         part = parts.message() => part?,
-                        // It may be gigabytes: the leader sends it again when this node is back.
+                        // A snapshot may be gigabytes. The leader resends it after this node
+                        // restarts.
                         () = &mut stopped => return Err(broken("the node is stopping")),
                     };
                     let Some(part) = part else { break };
                     let Some(Part::Chunk(chunk)) = part.part else {
-                        return Err(broken("after the header come chunks"));
+                        return Err(broken("only chunks may follow the snapshot header"));
                     };
                     receiver.write(chunk).await.map_err(|error| broken(error.to_string()))?;
                 }

@@ -1,7 +1,8 @@
-//! The three listeners of gRPC: their services, settings, health and reflection. (The connections of clients: `http2`.)
+//! The three gRPC servers: their services, settings, health checks and reflection.
 //!
-//! Each `serve_*` runs until `stop` turns true, then takes no new calls, finishes those under way, and returns. Whoever stops the
-//! node bounds how long it waits for that.
+//! Each `serve_*` function runs until `stop` becomes true. It then accepts no new calls, finishes
+//! those in flight, and returns. The code that stops the node limits how long it waits for that.
+//! Client connections are handled in `connection::http2`.
 
 use std::sync::Arc;
 
@@ -44,20 +45,20 @@ const ADMIN: &str = "stampede.admin.v1.AdminService";
 pub enum ServeError {
     #[error("the listener failed: {0}")]
     Listener(#[from] tonic::transport::Error),
-    #[error("reflection: {0}")]
+    #[error("failed to set up reflection: {0}")]
     Reflection(String),
 }
 
-/// What the one who runs the node tells its ports.
+/// Signals from the process that runs the node to its ports.
 #[derive(Debug, Clone)]
 pub struct Signals {
-    /// The health that `grpc.health.v1` reports: true is SERVING.
+    /// Health status for `grpc.health.v1`: true means SERVING.
     pub serving: watch::Receiver<bool>,
-    /// True closes the port.
+    /// Becomes true to close the port.
     pub stop: watch::Receiver<bool>,
 }
 
-/// For peers, who are few.
+/// Settings for peers, of which there are few.
 fn settings() -> Server {
     Server::builder()
         .tcp_nodelay(true)
@@ -69,44 +70,43 @@ fn settings() -> Server {
         .http2_max_pending_accept_reset_streams(Some(limits::CONNECTION_CALLS_MAX as usize))
 }
 
-/// For operators, and whoever else reaches their port.
+/// Settings for operators and any other client that reaches the admin port.
 fn public_settings() -> Server {
     settings()
         .initial_stream_window_size(limits::PUBLIC_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(limits::PUBLIC_CONNECTION_WINDOW_BYTES)
 }
 
-/// The clients' port: issuance, health, reflection.
+/// Serves the client port: issuance, health and reflection.
 ///
 /// # Errors
 /// The descriptors cannot be read.
 pub async fn serve_client<N: LedgerNode>(
     listener: TcpListener,
-    edge: Edge<N>,
+    handler: Edge<N>,
     calls: Arc<CallMetrics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
-    let (room, door) = (edge.room().clone(), Door::of(edge.node().clone()));
-    let service = IssuanceServiceServer::new(Issuance::new(edge, calls.clone(), signals.stop.clone()))
+    let (limiter, callbacks) = (handler.limiter().clone(), Door::of(handler.node().clone()));
+    let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), signals.stop.clone()))
         .max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
-    let turned_away = calls.clone();
-    let incoming =
-        connections(listener, limits::CLIENT_CONNECTIONS_MAX, move || turned_away.client_connections_turned_away.add(1));
-    let gate = Gate::new(service, room, calls, door);
+    let metrics = calls.clone();
+    let incoming = connections(listener, limits::CLIENT_CONNECTIONS_MAX, move || metrics.client_connections_turned_away.add(1));
+    let shedder = Gate::new(service, limiter, calls, callbacks);
     let (health, others) = health_and_reflection(proto::CLIENT_DESCRIPTORS)?;
     let others = others.prepare();
-    let answer = move |request: Request<Incoming>| {
+    let respond = move |request: Request<Incoming>| {
         if request.uri().path().starts_with(load_shed::SERVICE) {
-            return gate.call(request);
+            return shedder.call(request);
         }
         Ok(others.clone().call(request).boxed())
     };
-    reporting(health, ISSUANCE, &signals, http2::serve(incoming, answer, stopped(signals.stop.clone()))).await;
+    reporting(health, ISSUANCE, &signals, http2::serve(incoming, respond, stopped(signals.stop.clone()))).await;
     Ok(())
 }
 
-/// The operators' port: administration, members, support, health, reflection.
+/// Serves the admin port: administration, members, support, health and reflection.
 ///
 /// # Errors
 /// The listener failed.
@@ -127,7 +127,7 @@ pub async fn serve_admin(
     reporting(health, ADMIN, &signals, served).await
 }
 
-/// The peers' port. Neither health nor reflection: nobody else has business here.
+/// Serves the peer port. It has no health or reflection, because only peers should use it.
 ///
 /// # Errors
 /// The listener failed.
@@ -163,7 +163,8 @@ async fn serve(listener: TcpListener, router: Router, stop: watch::Receiver<bool
     Ok(router.serve_with_incoming_shutdown(all_connections(listener), stopped(stop)).await?)
 }
 
-/// Tells the health of `service` until it is to stop: whoever watches it would keep the port open.
+/// Runs `served` and reports the health of `service` until the stop signal. The status is then
+/// cleared, because a health watcher would otherwise keep the port open.
 async fn reporting<T>(
     mut health: HealthReporter,
     service: &'static str,
@@ -185,7 +186,7 @@ async fn reporting<T>(
     }
 }
 
-/// Never ends.
+/// Mirrors `serving` to the health service. Never returns.
 async fn report_health(health: &HealthReporter, service: &'static str, mut serving: watch::Receiver<bool>) {
     loop {
         let status = if *serving.borrow_and_update() { ServingStatus::Serving } else { ServingStatus::NotServing };

@@ -1,4 +1,4 @@
-//! Who is let in, and in which order: what many callers of one node see of each other.
+//! Admission control: priorities and isolation between the clients of one node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -10,7 +10,7 @@ use stampede::limits;
 use stampede::proto::admin::OpenSeriesRequest;
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as Answer;
+use stampede::proto::v1::command_result::Result as CommandResponse;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -21,7 +21,7 @@ use tonic::codegen::{Bytes, Service, http};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::support::{PATIENCE, channel, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, channel, info, series, start_with_series};
 
 fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
     let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
@@ -38,7 +38,7 @@ fn command(command: Command) -> v1::Command {
     v1::Command { command: Some(command) }
 }
 
-/// Batches of orders, and payments one by one, without end.
+/// Sends batches of orders and single payments until it is shut down.
 fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
     let mut flood = JoinSet::new();
     // Apart from the numbers of the test's own orders.
@@ -49,7 +49,7 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
             loop {
                 let orders = (0..200).map(|_| order("FXD", next.fetch_add(1, Ordering::Relaxed)));
                 let commands = orders.map(|order| command(Command::PlaceOrder(order))).collect();
-                // Whether it is turned away or not.
+                // It does not matter whether the batch is shed.
                 let _ = client.submit_batch(v1::SubmitBatchRequest { batch_id: 0, commands }).await;
             }
         });
@@ -66,7 +66,7 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_stream_that_pays_its_orders_without_waiting_for_their_answers_is_issued_also_under_a_flood() {
+async fn pipelined_stream_keeps_its_order_under_a_flood() {
     const ORDERS: u32 = 100;
     let mut node = start_with_series().await;
     node.admin.open_series(OpenSeriesRequest { capacity: limits::SERIES_CAPACITY_MAX, ..series("FXD") }).await.unwrap();
@@ -82,8 +82,8 @@ async fn a_stream_that_pays_its_orders_without_waiting_for_their_answers_is_issu
     let mut paid = 0;
     while let Some(answer) = answers.message().await.unwrap() {
         match &answer.results[0].result {
-            Some(Answer::PlaceOrder(_)) => {}
-            Some(Answer::RecordPayment(payment)) => {
+            Some(CommandResponse::PlaceOrder(_)) => {}
+            Some(CommandResponse::RecordPayment(payment)) => {
                 assert_eq!(payment.outcome(), v1::PaymentOutcome::Applied, "{answer:?}");
                 paid += 1;
             }
@@ -95,7 +95,7 @@ async fn a_stream_that_pays_its_orders_without_waiting_for_their_answers_is_issu
     node.stop().await;
 }
 
-/// A call of whose message so many bytes come, and not the rest.
+/// Builds a call that sends `bytes` of its message and withholds the rest.
 fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
     let length = u32::try_from(bytes + 1).unwrap().to_be_bytes();
     let begun = hyper::body::Frame::data(Bytes::from([&[0][..], &length, &vec![0; bytes]].concat()));
@@ -107,7 +107,7 @@ fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
         .unwrap()
 }
 
-/// Has so many calls under way on one connection, none of which comes whole.
+/// Keeps `calls` incomplete calls in flight on one connection.
 fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize, bytes: usize) {
     for _ in 0..calls {
         let mut connection = connection.clone();
@@ -122,7 +122,7 @@ fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static st
 }
 
 #[tokio::test]
-async fn hundreds_of_batches_on_one_connection_keep_out_neither_its_payments_nor_new_orders() {
+async fn many_small_batches_block_neither_payments_nor_orders() {
     let mut node = start_with_series().await;
     let busy = channel(&node.client_address).await;
     let mut holding = JoinSet::new();
@@ -132,7 +132,7 @@ async fn hundreds_of_batches_on_one_connection_keep_out_neither_its_payments_nor
         IssuanceServiceClient::new(busy.clone()).submit_batch(batch).await.unwrap().into_inner()
     };
     for told in join_all((100..500).map(pay)).await {
-        assert!(matches!(told.results[0].result, Some(Answer::RecordPayment(_))), "{told:?}");
+        assert!(matches!(told.results[0].result, Some(CommandResponse::RecordPayment(_))), "{told:?}");
     }
     node.client.place_order(order("AAA", 1)).await.unwrap();
     holding.shutdown().await;
@@ -140,7 +140,7 @@ async fn hundreds_of_batches_on_one_connection_keep_out_neither_its_payments_nor
 }
 
 #[tokio::test]
-async fn of_batches_that_do_not_come_whole_so_much_lies_in_memory_and_payments_go_on() {
+async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let mut node = start_with_series().await;
     let (on_stream, batches) = tokio::sync::mpsc::channel(1);
     let mut answers = node.client.submit_stream(ReceiverStream::new(batches)).await.unwrap().into_inner();
@@ -155,22 +155,22 @@ async fn of_batches_that_do_not_come_whole_so_much_lies_in_memory_and_payments_g
     let calls = limits::BATCHES_BYTES_HIGH.div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     let greedy = channel(&node.client_address).await;
     withhold(&mut holding, &greedy, "SubmitBatch", calls, each_bytes);
-    // Bad input, where it is read.
+    // Invalid input, which is noticed only if the batch is admitted.
     let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TEST_TIMEOUT;
     let is_full = |answer: Result<(), Status>| {
         assert!(Instant::now() < until, "{answer:?}");
         answer.is_err_and(|status| status.code() == Code::ResourceExhausted && info(&status).reason == "OVERLOADED")
     };
-    // There may be payments among the batches that are turned away.
+    // The shed batches may contain payments.
     while !is_full(node.client.place_order(order("AAA", 1)).await.map(drop)) {}
     while !is_full(node.client.submit_batch(none()).await.map(drop)) {}
-    let is_overloaded = |answer| matches!(answer, Answer::Error(error) if error.reason == "OVERLOADED");
+    let is_overloaded = |answer| matches!(answer, CommandResponse::Error(error) if error.reason == "OVERLOADED");
     while !is_overloaded(on_stream(Command::PlaceOrder(order("AAA", 4))).await) {
-        assert!(Instant::now() < until, "a new order on an open stream is let in");
+        assert!(Instant::now() < until, "a new order on an open stream is admitted");
     }
     node.client.record_payment(payment(2)).await.unwrap();
-    assert!(matches!(on_stream(Command::RecordPayment(payment(5))).await, Answer::RecordPayment(_)));
+    assert!(matches!(on_stream(Command::RecordPayment(payment(5))).await, CommandResponse::RecordPayment(_)));
 
     holding.shutdown().await;
     while is_full(node.client.submit_batch(none()).await.map(drop)) {}
@@ -179,7 +179,7 @@ async fn of_batches_that_do_not_come_whole_so_much_lies_in_memory_and_payments_g
 }
 
 #[tokio::test]
-async fn while_new_orders_find_no_place_batches_of_them_find_none_and_batches_of_payments_do() {
+async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
     let mut node = start_with_series().await;
     let mut holding = JoinSet::new();
     withhold(&mut holding, &channel(&node.client_address).await, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1);
@@ -188,10 +188,12 @@ async fn while_new_orders_find_no_place_batches_of_them_find_none_and_batches_of
         .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })
         .await
     {
-        Ok(told) => matches!(&told.get_ref().results[0].result, Some(Answer::Error(error)) if error.reason == "OVERLOADED"),
-        Err(status) => panic!("there is room to read it: {status:?}"),
+        Ok(told) => {
+            matches!(&told.get_ref().results[0].result, Some(CommandResponse::Error(error)) if error.reason == "OVERLOADED")
+        }
+        Err(status) => panic!("the batch should be admitted: {status:?}"),
     };
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TEST_TIMEOUT;
     while !is_shed([1, 2].map(|number| Command::PlaceOrder(order("AAA", number)))).await {
         assert!(Instant::now() < until, "a batch goes before single orders");
     }
@@ -200,28 +202,28 @@ async fn while_new_orders_find_no_place_batches_of_them_find_none_and_batches_of
     node.stop().await;
 }
 
-/// Whether the node begins to talk. False: it closed.
-async fn is_let_in(connection: &mut TcpStream) -> bool {
-    let first = timeout(PATIENCE, connection.read(&mut [0; 1])).await.expect("one or the other");
+/// Returns true if the node sends its first byte, and false if it closes the connection.
+async fn is_admitted(connection: &mut TcpStream) -> bool {
+    let first = timeout(TEST_TIMEOUT, connection.read(&mut [0; 1])).await.expect("one or the other");
     matches!(first, Ok(1))
 }
 
 #[tokio::test]
-async fn one_connection_too_many_is_closed_and_has_room_when_another_has_gone() {
+async fn excess_connection_is_closed_until_another_closes() {
     let node = start_with_series().await;
     let open = || async { TcpStream::connect(&node.client_address).await.unwrap() };
     // One is the node's own client.
     let mut connections = Vec::new();
     for _ in 1..limits::CLIENT_CONNECTIONS_MAX {
         let mut connection = open().await;
-        assert!(is_let_in(&mut connection).await);
+        assert!(is_admitted(&mut connection).await);
         connections.push(connection);
     }
-    assert!(!is_let_in(&mut open().await).await);
+    assert!(!is_admitted(&mut open().await).await);
     assert_eq!(node.calls.client_connections_turned_away.get(), 1);
     connections.pop();
-    let until = Instant::now() + PATIENCE;
-    while !is_let_in(&mut open().await).await {
+    let until = Instant::now() + TEST_TIMEOUT;
+    while !is_admitted(&mut open().await).await {
         assert!(Instant::now() < until, "one has gone");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
@@ -229,12 +231,12 @@ async fn one_connection_too_many_is_closed_and_has_room_when_another_has_gone() 
 }
 
 #[tokio::test]
-async fn a_connection_that_does_not_begin_to_speak_is_closed() {
+async fn connection_without_preface_is_closed() {
     let node = start_with_series().await;
     let closed = ["", "PRI * HTTP/2.0"].map(|begun| async {
         let mut connection = TcpStream::connect(&node.client_address).await.unwrap();
         connection.write_all(begun.as_bytes()).await.unwrap();
-        timeout(PATIENCE, connection.read_to_end(&mut Vec::new())).await.is_ok()
+        timeout(TEST_TIMEOUT, connection.read_to_end(&mut Vec::new())).await.is_ok()
     });
     assert_eq!(join_all(closed).await, [true, true]);
     node.stop().await;

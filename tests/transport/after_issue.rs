@@ -1,9 +1,9 @@
-//! After the issue: voids, stamps on documents, refunds and the policy, as callers meet them.
+//! API calls after issuance: voids, document stamps, refunds and the policy.
 
 use stampede::proto::admin::{GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest};
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as Answer;
+use stampede::proto::v1::command_result::Result as CommandResponse;
 use tonic::{Code, Status};
 
 use crate::support::{TestNode, effect, info, start_with_series};
@@ -50,7 +50,7 @@ fn refused(code: Code, reason: &str) -> (Code, String, String) {
 }
 
 #[tokio::test]
-async fn a_document_gets_one_stamp_however_often_it_is_sent_and_its_code_tells_so() {
+async fn stamping_is_idempotent_and_verifiable() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
     let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap().into_inner();
@@ -84,7 +84,7 @@ async fn a_document_gets_one_stamp_however_often_it_is_sent_and_its_code_tells_s
 }
 
 #[tokio::test]
-async fn a_voided_order_is_owed_back_by_the_policy_and_its_codes_are_void() {
+async fn void_creates_refund_due_and_voids_codes() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
     let voided = node.client.void_order(void(1)).await.unwrap().into_inner();
@@ -122,7 +122,7 @@ async fn a_voided_order_is_owed_back_by_the_policy_and_its_codes_are_void() {
 }
 
 #[tokio::test]
-async fn refunds_due_are_listed_oldest_first_page_by_page_until_they_are_settled() {
+async fn refunds_due_are_paged_oldest_first_until_settled() {
     let mut node = start_with_series().await;
     for number in 1..=5 {
         pay(&mut node, &format!("p-{number}"), 9, 10_000 + i64::from(number)).await;
@@ -159,7 +159,7 @@ async fn refunds_due_are_listed_oldest_first_page_by_page_until_they_are_settled
 }
 
 #[tokio::test]
-async fn a_policy_is_set_once_for_each_version_and_is_told() {
+async fn policy_is_set_once_per_version() {
     let mut node = start_with_series().await;
     let in_force = async |node: &mut TestNode| {
         let policy = node.admin.get_policy(GetPolicyRequest {}).await.unwrap().into_inner().policy.unwrap();
@@ -182,7 +182,7 @@ async fn a_policy_is_set_once_for_each_version_and_is_told() {
 }
 
 #[tokio::test]
-async fn stamps_and_voids_travel_in_batches_too() {
+async fn batches_carry_stamps_and_voids() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
     buy(&mut node, 2).await;
@@ -197,11 +197,11 @@ async fn stamps_and_voids_travel_in_batches_too() {
     let answer = node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap().into_inner();
     let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
     let [
-        Answer::StampDocument(first),
-        Answer::StampDocument(second),
-        Answer::Error(used),
-        Answer::VoidOrder(voided),
-        Answer::Error(bad),
+        CommandResponse::StampDocument(first),
+        CommandResponse::StampDocument(second),
+        CommandResponse::Error(used),
+        CommandResponse::VoidOrder(voided),
+        CommandResponse::Error(bad),
     ] = results.as_slice()
     else {
         panic!("{results:?}")
@@ -213,7 +213,7 @@ async fn stamps_and_voids_travel_in_batches_too() {
 }
 
 #[tokio::test]
-async fn what_is_not_paid_has_no_stamps_and_what_is_old_is_not_voided() {
+async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     let mut node = start_with_series().await;
     let (account_id, series_code) = ("portal-1".into(), "AAA".into());
     node.client.place_order(v1::PlaceOrderRequest { order_id: id(1), account_id, series_code, quantity: 1 }).await.unwrap();

@@ -1,4 +1,4 @@
-//! Bad input is named by field and limit, and changes nothing.
+//! Invalid input: the error names the field and the limit, and nothing changes.
 
 use stampede::limits;
 use stampede::proto::admin::{
@@ -91,7 +91,7 @@ fn rows() -> Vec<(Call, &'static str, &'static str)> {
         (place(|r| r.account_id = "a".repeat(65)), "account_id", "must have 1 to 64 characters, has 65"),
         (place(|r| r.account_id = "Budi Santoso".into()), "account_id", "may contain only A-Z a-z 0-9 . _ -"),
         (place(|r| r.account_id = "3171234567890123".into()), "account_id", "must not be 10 to 16 digits without a letter"),
-        (place(|r| r.account_id = "0812-3456-78".into()), "account_id", "somebody's phone or identity number"),
+        (place(|r| r.account_id = "0812-3456-78".into()), "account_id", "may be a phone or identity number"),
         (place(|r| r.series_code = "AA".into()), "series_code", "must have 3 to 3 characters, has 2"),
         (place(|r| r.series_code = "aaa".into()), "series_code", "may contain only"),
         (place(|r| r.quantity = 0), "quantity", "must be 1 to 10000, is 0"),
@@ -152,7 +152,7 @@ async fn bad_input_names_field_and_limit_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_series_that_is_not_there_is_refused_by_the_ledger_and_changes_nothing_but_its_clock() {
+async fn unknown_series_is_refused_and_only_advances_the_clock() {
     let mut node = start_with_series().await;
     let before = held(&mut node).await;
     let unknown = v1::PlaceOrderRequest { series_code: "ZZZ".into(), ..order() };
@@ -172,7 +172,7 @@ async fn held(node: &mut TestNode) -> (Totals, Vec<Series>) {
 }
 
 #[tokio::test]
-async fn a_message_over_the_limit_is_refused_with_the_limit_and_changes_nothing() {
+async fn oversized_message_is_rejected_with_the_limit() {
     let mut node = start_with_series().await;
     let before = node.status_when(|status| status.applied_index == status.last_log_index).await;
     let huge = || v1::PlaceOrderRequest { account_id: "a".repeat(5 * 1024 * 1024), ..order() };
@@ -184,7 +184,7 @@ async fn a_message_over_the_limit_is_refused_with_the_limit_and_changes_nothing(
     let status = streamed(&mut node, batch()).await.unwrap_err();
     assert!(status.code() == Code::OutOfRange && status.message().contains("4194304"), "{status:?}");
     assert!(status.get_details_error_info().is_none(), "it says nothing of an effect: the library says the same of an answer");
-    // Of one command much less is taken.
+    // A single command has a much lower limit.
     let large = v1::PlaceOrderRequest { account_id: "a".repeat(limits::CALL_BYTES_MAX), ..order() };
     let status = node.client.place_order(large).await.unwrap_err();
     assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"), "{status:?}");
@@ -201,7 +201,7 @@ async fn streamed(node: &mut TestNode, batch: v1::SubmitBatchRequest) -> Result<
 }
 
 #[tokio::test]
-async fn a_bad_command_of_a_batch_does_not_keep_the_others() {
+async fn invalid_command_does_not_fail_its_batch() {
     let mut node = start_with_series().await;
     let bad = command(v1::PlaceOrderRequest { quantity: 0, ..order() });
     let commands = vec![command(order()), bad, v1::Command { command: None }];

@@ -1,4 +1,4 @@
-//! Notices of Midtrans where its GET Status is asked before money is recorded.
+//! Midtrans notifications that are confirmed with GET Status before the payment is recorded.
 
 use std::future::pending;
 use std::sync::{Arc, Mutex};
@@ -19,11 +19,11 @@ use crate::support::{NEW_KEY, OLD_KEY, TestNode, secrets, start_with_series_taki
 
 #[derive(Clone)]
 enum Says {
-    /// Of every charge, to who has the new key.
+    /// Returns this status for every charge to a request with the new key.
     Status(Value),
-    /// The same, where the old key is another account's.
+    /// The same, but the old key belongs to another account.
     OfANewAccount(Value),
-    /// In the head.
+    /// Fails with this HTTP status.
     Failure(StatusCode),
     Nothing,
 }
@@ -50,7 +50,7 @@ async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMa
     asked.lock().unwrap().push((uri.path().to_owned(), given));
     let says = says.lock().unwrap().clone();
     match says {
-        // Its own code is in the body alone.
+        // Midtrans reports its own code only in the body.
         Says::Status(_) if !is_known => (StatusCode::OK, Json(code("401"))),
         Says::OfANewAccount(_) if !is_known => (StatusCode::OK, Json(code("404"))),
         Says::Status(status) | Says::OfANewAccount(status) => (StatusCode::OK, Json(status)),
@@ -59,7 +59,7 @@ async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMa
     }
 }
 
-/// What Midtrans says where it tells no status.
+/// Builds a Midtrans error response.
 fn code(status_code: &str) -> Value {
     json!({ "status_code": status_code, "status_message": "words", "id": "bfa4ad1c" })
 }
@@ -75,7 +75,7 @@ fn status(transaction_status: &str, status_code: &str) -> Says {
     }))
 }
 
-/// A node with an order that waits for its payment, and whom it asks.
+/// Starts a mock Midtrans and a node with an order that awaits payment.
 async fn start(says: Says) -> (TestNode, Midtrans) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -102,7 +102,7 @@ fn reversed() -> (u16, String) {
 }
 
 #[tokio::test]
-async fn what_midtrans_says_is_paid_is_recorded_once_and_asked_with_the_key_that_it_knows() {
+async fn confirmed_payment_is_recorded_once_with_the_active_key() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()));
@@ -113,7 +113,7 @@ async fn what_midtrans_says_is_paid_is_recorded_once_and_asked_with_the_key_that
 }
 
 #[tokio::test]
-async fn a_capture_that_was_overtaken_by_its_cancel_issues_nothing() {
+async fn capture_arriving_after_its_cancel_issues_nothing() {
     let (mut node, _asked) = start(status("cancel", "200")).await;
     let told = |status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", status);
     assert_eq!(midtrans(&node, told("cancel")).await, reversed());
@@ -125,7 +125,7 @@ async fn a_capture_that_was_overtaken_by_its_cancel_issues_nothing() {
 }
 
 #[tokio::test]
-async fn a_signed_notice_that_says_more_than_midtrans_does_pays_nothing() {
+async fn unconfirmed_notification_pays_nothing() {
     let (mut node, asked) = start(status("authorize", "200")).await;
     let told = || paid(ORDER, "20000.00");
     let mut other_amount = status("settlement", "200");
@@ -134,7 +134,7 @@ async fn a_signed_notice_that_says_more_than_midtrans_does_pays_nothing() {
     }
     for says in [status("authorize", "200"), status("pending", "201"), other_amount, Says::Status(code("404"))] {
         *asked.says.lock().unwrap() = says;
-        assert_eq!(midtrans(&node, told()).await, (422, "unknown".to_owned()), "it is told again, and somebody looks");
+        assert_eq!(midtrans(&node, told()).await, (422, "unknown".to_owned()), "it is resent and needs review");
     }
     assert!(!is_recorded(&mut node).await);
     *asked.says.lock().unwrap() = status("settlement", "200");
@@ -143,7 +143,7 @@ async fn a_signed_notice_that_says_more_than_midtrans_does_pays_nothing() {
 }
 
 #[tokio::test]
-async fn a_charge_that_was_taken_back_in_part_is_not_dropped() {
+async fn partial_reversal_is_not_dropped() {
     let (mut node, asked) = start(Says::Nothing).await;
     for word in ["partial_refund", "partial_chargeback"] {
         *asked.says.lock().unwrap() = status(word, "200");
@@ -154,7 +154,7 @@ async fn a_charge_that_was_taken_back_in_part_is_not_dropped() {
 }
 
 #[tokio::test]
-async fn a_recorded_payment_is_replayed_though_midtrans_does_not_confirm_it_again() {
+async fn recorded_payment_is_replayed_without_confirmation() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     let Says::Status(mut other_amount) = status("settlement", "200") else { unreachable!() };
@@ -169,16 +169,16 @@ async fn a_recorded_payment_is_replayed_though_midtrans_does_not_confirm_it_agai
 }
 
 #[tokio::test]
-async fn while_midtrans_cannot_be_asked_it_is_told_in_time_to_send_the_notice_again() {
+async fn get_status_failure_yields_503() {
     let (mut node, asked) = start(Says::Nothing).await;
     let cases = [
         Says::Nothing,
         Says::Failure(StatusCode::BAD_GATEWAY),
         Says::Failure(StatusCode::UNAUTHORIZED),
         Says::Failure(StatusCode::FOUND),
-        // Of a proxy that does not know the way.
+        // From a proxy without a route.
         Says::Failure(StatusCode::NOT_FOUND),
-        // No active key is taken yet, or any more.
+        // None of the active keys is accepted.
         Says::Status(code("401")),
         Says::Status(code("429")),
         Says::Status(code("500")),
@@ -200,7 +200,7 @@ async fn while_midtrans_cannot_be_asked_it_is_told_in_time_to_send_the_notice_ag
 }
 
 #[tokio::test]
-async fn a_charge_that_the_old_account_does_not_know_is_asked_of_the_new_one() {
+async fn charge_unknown_to_old_account_is_queried_with_new_key() {
     let Says::Status(settled) = status("settlement", "200") else { unreachable!() };
     let (node, asked) = start(Says::OfANewAccount(settled)).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
@@ -209,7 +209,7 @@ async fn a_charge_that_the_old_account_does_not_know_is_asked_of_the_new_one() {
 }
 
 #[tokio::test]
-async fn a_charge_is_known_by_its_transaction_where_midtrans_calls_its_order_otherwise() {
+async fn charge_matches_by_transaction_id_if_order_id_differs() {
     let (node, asked) = start(Says::Nothing).await;
     let Says::Status(mut settled) = status("settlement", "200") else { unreachable!() };
     settled["order_id"] = json!("of another form");
@@ -220,7 +220,7 @@ async fn a_charge_is_known_by_its_transaction_where_midtrans_calls_its_order_oth
 }
 
 #[tokio::test]
-async fn a_strangers_id_stays_one_part_of_the_path() {
+async fn foreign_id_is_escaped_in_the_path() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid("../v2/x?y#z", "20000.00")).await.0, 503, "it is the status of another charge");
     assert_eq!(asked.asked.lock().unwrap()[0].0, "/v2/..%2Fv2%2Fx%3Fy%23z/status");

@@ -1,4 +1,4 @@
-//! Notices of payment gateways, as they come over HTTP.
+//! Webhook notifications from payment gateways, over HTTP.
 
 use std::io::Write;
 use std::sync::{Arc, LazyLock, Mutex};
@@ -19,12 +19,13 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tonic::{Code, Status};
 
-use crate::support::{NEW_KEY, OLD_KEY, PATIENCE, TOKEN, TestNode, info, start, start_taking, start_with_series};
+use crate::support::{NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_taking, start_with_series};
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 /// Midtrans' own id of a charge.
 pub(crate) const TRANSACTION: &str = "9aed5972-5b6a-401e-894b-a32c91ed1a3a";
-/// Gateways are promised an answer within two seconds. What a machine adds to a node's own bound, no test can say.
+/// Gateways are promised a response within two seconds. A test can check only the node's own limit,
+/// not the delay that a machine adds.
 const _: () = assert!(limits::WEBHOOK_ANSWER_WITHIN.as_secs() < 2);
 
 async fn send(node: &TestNode, gateway: &str, token: &str, body: impl Into<Bytes>) -> Response<Bytes> {
@@ -37,7 +38,8 @@ pub(crate) async fn send_to(address: &str, gateway: &str, token: &str, body: imp
     tokio::spawn(connection);
     let request = Request::post(format!("/v1/webhooks/{gateway}")).header("host", "node").header("x-callback-token", token);
     let answer = sender.send_request(request.body(Full::new(body.into())).unwrap());
-    let (head, body) = timeout(PATIENCE, answer).await.expect("it is answered, whatever it waits for").unwrap().into_parts();
+    let (head, body) =
+        timeout(TEST_TIMEOUT, answer).await.expect("it is answered, whatever it waits for").unwrap().into_parts();
     Response::from_parts(head, body.collect().await.unwrap().to_bytes())
 }
 
@@ -98,7 +100,7 @@ pub(crate) fn recorded() -> (u16, String) {
 }
 
 #[tokio::test]
-async fn a_paid_notice_issues_once_however_often_and_in_whatever_order_it_comes() {
+async fn duplicate_and_reordered_notifications_issue_once() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
@@ -116,7 +118,7 @@ async fn a_paid_notice_issues_once_however_often_and_in_whatever_order_it_comes(
 }
 
 #[tokio::test]
-async fn an_invoice_that_is_paid_and_settled_is_one_payment() {
+async fn paid_and_settled_invoice_is_one_payment() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let invoice = |status: &str| json!({ "id": "inv-1", "external_id": ORDER, "status": status, "amount": 20_000 });
@@ -128,7 +130,7 @@ async fn an_invoice_that_is_paid_and_settled_is_one_payment() {
 }
 
 #[tokio::test]
-async fn money_that_fits_no_order_is_recorded_and_owed_back() {
+async fn unmatched_payment_becomes_refund_due() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let refund_due = || (200, "refund_due".to_owned());
@@ -152,7 +154,7 @@ async fn money_that_fits_no_order_is_recorded_and_owed_back() {
 }
 
 #[tokio::test]
-async fn nobody_gets_stamps_for_a_strangers_money_by_an_order_under_the_id_that_it_was_recorded_with() {
+async fn order_cannot_claim_a_foreign_payment_id() {
     let mut node = start_with_series().await;
     let invoice = |id: &str| json!({ "id": id, "external_id": "shop-17", "status": "PAID", "amount": 20_000 }).to_string();
     let first = send(&node, "xendit", TOKEN, invoice("inv-1")).await;
@@ -165,7 +167,7 @@ async fn nobody_gets_stamps_for_a_strangers_money_by_an_order_under_the_id_that_
 }
 
 #[tokio::test]
-async fn the_test_of_an_address_in_midtrans_dashboard_is_no_money() {
+async fn midtrans_dashboard_test_is_ignored() {
     let mut node = start_with_series().await;
     let test = paid("payment_notif_test_G141532850_a40b3f0d", "105000.00");
     assert_eq!(midtrans(&node, test).await, (200, "ignored".to_owned()));
@@ -175,7 +177,7 @@ async fn the_test_of_an_address_in_midtrans_dashboard_is_no_money() {
 }
 
 #[tokio::test]
-async fn what_is_forged_broken_or_too_long_changes_nothing() {
+async fn invalid_midtrans_notifications_change_nothing() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let genuine = paid(ORDER, "20000.00");
@@ -195,7 +197,7 @@ async fn what_is_forged_broken_or_too_long_changes_nothing() {
 }
 
 #[tokio::test]
-async fn what_is_forged_broken_or_too_long_of_xendit_changes_nothing() {
+async fn invalid_xendit_notifications_change_nothing() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let genuine = json!({ "id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000 }).to_string();
@@ -219,7 +221,8 @@ async fn what_is_forged_broken_or_too_long_of_xendit_changes_nothing() {
     node.stop().await;
 }
 
-/// Of an order of its own: what each notice is answered, by its `transaction_status` and the `status_code` that is signed.
+/// Places a new order, sends a notification for each `transaction_status` and signed `status_code`,
+/// and returns the outcomes.
 async fn answers_to(node: &mut TestNode, nth: u8, notices: &[(&str, &str)]) -> Vec<String> {
     let order = format!("0192f8c0-0000-7000-8000-0000000001{nth:02}");
     place(node, &order).await;
@@ -234,7 +237,7 @@ async fn answers_to(node: &mut TestNode, nth: u8, notices: &[(&str, &str)]) -> V
 }
 
 #[tokio::test]
-async fn money_that_was_taken_back_is_told_to_somebody_in_whatever_order_the_notices_come() {
+async fn reversal_is_reported_in_any_arrival_order() {
     let mut node = start_with_series().await;
     type Case = (&'static [(&'static str, &'static str)], &'static [&'static str]);
     let cases: [Case; 11] = [
@@ -245,7 +248,8 @@ async fn money_that_was_taken_back_is_told_to_somebody_in_whatever_order_the_not
         (&[("settlement", "200"), ("expire", "407")], &["recorded", "reversed"]),
         (&[("settlement", "200"), ("failure", "202")], &["recorded", "reversed"]),
         (&[("settlement", "200"), ("refund", "200")], &["recorded", "reversed"]),
-        // The end is told first: what took the money back is known by its code, and the late capture is still recorded.
+        // The reversal arrives first and is recognised by its code. The late capture is still
+        // recorded.
         (&[("cancel", "200"), ("capture", "200")], &["reversed", "recorded"]),
         (&[("refund", "200"), ("settlement", "200")], &["reversed", "recorded"]),
         // Nothing was taken.
@@ -271,13 +275,14 @@ async fn money_that_was_taken_back_is_told_to_somebody_in_whatever_order_the_not
 }
 
 #[tokio::test]
-async fn without_a_leader_a_cancelled_charge_is_to_be_told_again() {
+async fn cancelled_charge_yields_503_without_a_leader() {
     let node = start().await;
     let cancelled = midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", "cancel");
     assert_eq!(midtrans(&node, cancelled).await, (503, "unavailable".to_owned()), "it may have been paid");
 }
 
-/// What is written to the log, by all tests of this process: whether a line is written at all is decided once for all threads.
+/// Log output of all tests in this process. It is global because `tracing` decides once for all
+/// threads whether a line is enabled.
 #[derive(Clone, Default)]
 struct Log(Arc<Mutex<Vec<u8>>>);
 
@@ -306,7 +311,7 @@ impl Log {
         lines.filter(|fields| fields["event"] == "webhook_notice").collect()
     }
 
-    /// The newest of a payment.
+    /// Returns the latest line about a payment.
     fn notice_of(&self, payment: &str) -> Value {
         let of_payment = |line: &Value| line["payment"] == payment;
         self.notices().into_iter().rfind(of_payment).unwrap_or_else(|| panic!("no line of {payment}"))
@@ -314,7 +319,7 @@ impl Log {
 }
 
 #[tokio::test]
-async fn the_log_line_of_a_notice_that_needs_somebody_has_its_ids_and_nobodys_number() {
+async fn review_log_line_has_ids_and_no_personal_number() {
     const LOGGED: &str = "0192f8c0-0000-7000-8000-0000000010d1";
     let log = &*LOG;
     let node = start_with_series().await;
@@ -353,7 +358,7 @@ async fn the_log_line_of_a_notice_that_needs_somebody_has_its_ids_and_nobodys_nu
 }
 
 #[tokio::test]
-async fn who_sends_half_a_notice_is_told_to_come_again_and_fills_no_log() {
+async fn partial_request_yields_503_and_is_not_logged() {
     let log = &*LOG;
     let node = start_with_series().await;
     let mut stream = TcpStream::connect(&node.webhook_address).await.unwrap();
@@ -368,7 +373,7 @@ async fn who_sends_half_a_notice_is_told_to_come_again_and_fills_no_log() {
 }
 
 #[tokio::test]
-async fn an_id_that_was_told_with_another_amount_is_a_conflict_and_changes_nothing() {
+async fn reused_id_with_different_amount_is_a_conflict() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
@@ -378,7 +383,7 @@ async fn an_id_that_was_told_with_another_amount_is_a_conflict_and_changes_nothi
 }
 
 #[tokio::test]
-async fn an_answer_says_where_the_money_is_or_what_a_caller_of_grpc_would_be_told() {
+async fn response_carries_receipt_or_error_info() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let mut told = Vec::new();
@@ -404,7 +409,7 @@ async fn an_answer_says_where_the_money_is_or_what_a_caller_of_grpc_would_be_tol
 }
 
 #[tokio::test]
-async fn a_notice_of_a_gateway_that_is_not_configured_is_told_so_and_counted() {
+async fn unconfigured_gateway_yields_404() {
     let secrets = Secrets { midtrans: vec![Secret::new(NEW_KEY)], xendit: Vec::new() };
     let node = start_taking(Gateways { secrets, midtrans_status: None }).await;
     let notice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000}).to_string();
@@ -416,7 +421,7 @@ async fn a_notice_of_a_gateway_that_is_not_configured_is_told_so_and_counted() {
 }
 
 #[tokio::test]
-async fn a_genuine_notice_that_records_nothing_says_why() {
+async fn authentic_notification_without_effect_reports_why() {
     let node = start_with_series().await;
     let told_of = |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
     for (body, status, outcome) in [
@@ -431,7 +436,7 @@ async fn a_genuine_notice_that_records_nothing_says_why() {
 }
 
 #[tokio::test]
-async fn without_a_leader_the_gateway_is_told_in_time_to_send_it_again() {
+async fn payment_yields_503_without_a_leader() {
     let node = start().await;
     let answer = send(&node, "midtrans", "", paid(ORDER, "20000.00")).await;
     assert_eq!((answer.status(), told(&answer).1.as_str()), (StatusCode::SERVICE_UNAVAILABLE, "unavailable"));
@@ -456,7 +461,7 @@ async fn replay(node: &TestNode, notices: &[(&str, &str)]) -> (i32, Value) {
 }
 
 #[tokio::test]
-async fn notices_that_were_kept_can_be_sent_later_and_once_more() {
+async fn saved_notifications_can_be_replayed() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let genuine = paid(ORDER, "20000.00");
@@ -467,13 +472,13 @@ async fn notices_that_were_kept_can_be_sent_later_and_once_more() {
     assert_eq!((code, &told[0]["outcome"]), (0, &json!("replayed")), "{told}");
     let pending = json!({ "id": "inv-1", "external_id": ORDER, "status": "PENDING" }).to_string();
     assert_eq!(replay(&node, &[("xendit", &pending)]).await.0, 0, "nothing was paid");
-    assert_eq!(replay(&node, &[("xendit", "{}")]).await.0, 12, "somebody has to look");
+    assert_eq!(replay(&node, &[("xendit", "{}")]).await.0, 12, "it needs review");
     assert_eq!(replay(&node, &[("nobody", "{}")]).await.0, 12, "no such gateway");
     node.stop().await;
 }
 
 #[tokio::test]
-async fn a_notice_that_can_be_in_no_request_is_refused_at_once_and_its_secrets_are_not_shown() {
+async fn replay_rejects_invalid_request_without_showing_secrets() {
     for (gateway, headers, named) in [
         ("xendit", json!({ "x callback token": "hush" }), "x callback token"),
         ("xendit", json!({ "x-callback-token": "hush\n" }), "x-callback-token"),
@@ -483,7 +488,7 @@ async fn a_notice_that_can_be_in_no_request_is_refused_at_once_and_its_secrets_a
         let kept = json!({ "gateway": gateway, "headers": headers, "body": "{}" });
         std::fs::write(file.path(), kept.to_string()).unwrap();
         let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-        // Nobody listens there: who tried would only learn that.
+        // The port is closed, so an attempt to send would fail with a different error.
         command.args(["webhook", "replay", "--webhook", "127.0.0.1:1"]).arg(file.path());
         let output = command.kill_on_drop(true).output().await.unwrap();
         let told = String::from_utf8(output.stderr).unwrap();

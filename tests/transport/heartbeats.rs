@@ -1,4 +1,4 @@
-//! What a follower sees of its leader over a link that has lost the other direction.
+//! Heartbeats over a link on which the follower's responses are lost.
 
 use futures_util::{StreamExt, stream};
 use prost::Message;
@@ -9,17 +9,17 @@ use stampede::transport::peers::Dial;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
-use crate::support::{PATIENCE, start_with_series};
+use crate::support::{TEST_TIMEOUT, start_with_series};
 
-/// More calls than a connection has room for at once, until the other end says otherwise.
+/// More than a connection's default limit on concurrent calls, which only the other end can raise.
 const HEARTBEATS: usize = 300;
 
 #[tokio::test]
-async fn heartbeats_arrive_although_none_is_answered() {
+async fn heartbeats_arrive_without_responses() {
     let leader = start_with_series().await;
     let follower = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let link = GrpcPeers::new(leader.identity.clone(), Dial::default()).link(2, &follower.local_addr().unwrap().to_string());
-    // As no other bytes on the connection.
+    // A value whose encoding occurs nowhere else on the connection.
     let heartbeat = AppendRequest { unanswered_ms: u64::MAX, ..AppendRequest::default() };
     let (mark, (count, mut arrived)) = (heartbeat.encode_to_vec(), tokio::sync::watch::channel(0));
     tokio::spawn(async move {
@@ -30,9 +30,9 @@ async fn heartbeats_arrive_although_none_is_answered() {
         }
     });
     for nth in 1..=HEARTBEATS {
-        // Given up once it has arrived, as its time-out would.
+        // Abandon the call once it has arrived, as its timeout would.
         tokio::select! {
-            _ = link.append(stream::iter([heartbeat.clone()]).boxed(), PATIENCE) => panic!("heartbeat {nth} did not arrive"),
+            _ = link.append(stream::iter([heartbeat.clone()]).boxed(), TEST_TIMEOUT) => panic!("heartbeat {nth} did not arrive"),
             heard = arrived.wait_for(|count| *count == nth) => drop(heard.unwrap()),
         }
     }

@@ -1,4 +1,4 @@
-//! The audit record over the wire: exported whole, and watched as events.
+//! Audit record streams: full export, and watching events.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
-use crate::support::{PATIENCE, TestNode, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, TestNode, info, series, start_with_series};
 
 fn id(number: u32) -> String {
     format!("0192f0c1-2345-7abc-8def-{number:012}")
@@ -42,7 +42,7 @@ async fn watch_after(node: &mut TestNode, from_index: u64, after: Vec<u8>) -> Re
 /// The next answer with events.
 async fn next(events: &mut Streaming<WatchLedgerResponse>) -> WatchLedgerResponse {
     loop {
-        let answer = timeout(PATIENCE, events.message()).await.unwrap().unwrap().unwrap();
+        let answer = timeout(TEST_TIMEOUT, events.message()).await.unwrap().unwrap().unwrap();
         if answer.entry.is_some() {
             return answer;
         }
@@ -59,7 +59,7 @@ fn metadata(status: &Status, key: &str) -> Option<String> {
 }
 
 #[tokio::test]
-async fn events_come_in_order_and_go_on_where_a_reader_left_off() {
+async fn events_arrive_in_order_and_resume() {
     let mut node = start_with_series().await;
     let mut events = watch(&mut node, 0).await.unwrap();
     assert!(matches!(only_event(&next(&mut events).await), Event::SeriesOpened(terms) if terms.series_code == "AAA"));
@@ -94,15 +94,15 @@ async fn events_come_in_order_and_go_on_where_a_reader_left_off() {
 }
 
 #[tokio::test]
-async fn a_silent_ledger_says_so_and_a_stopping_node_says_where_to_go_on() {
+async fn idle_watch_sends_progress_and_shutdown_reports_resume_index() {
     let mut node = start_with_series().await;
     let mut events = watch(&mut node, 0).await.unwrap();
     let opened = next(&mut events).await;
-    let mark = timeout(PATIENCE, events.message()).await.unwrap().unwrap().unwrap();
+    let mark = timeout(TEST_TIMEOUT, events.message()).await.unwrap().unwrap().unwrap();
     assert_eq!((mark.entry.is_some(), mark.next_index >= opened.next_index), (false, true));
     node.close_ports();
     let status = loop {
-        match timeout(PATIENCE, events.message()).await.unwrap() {
+        match timeout(TEST_TIMEOUT, events.message()).await.unwrap() {
             Ok(answer) => assert!(answer.is_some_and(|mark| mark.entry.is_none()), "the end is an error"),
             Err(status) => break status,
         }
@@ -111,10 +111,11 @@ async fn a_silent_ledger_says_so_and_a_stopping_node_says_where_to_go_on() {
     assert_eq!(metadata(&status, "next_index"), Some(mark.next_index.to_string()));
 }
 
-/// More than a connection and both of its ends hold of one watch.
+/// More than the buffers of a connection and its two ends can hold for one watch.
 const BATCHES: usize = 20;
 
-/// In batches, one log entry each, and behind each an entry that is no event; returns their ids.
+/// Places orders in batches of one log entry, each followed by an entry without events. Returns the
+/// order ids.
 async fn place_batches(node: &mut TestNode) -> Vec<String> {
     let orders: Vec<String> =
         (0..BATCHES * limits::BATCH_COMMANDS_MAX).map(|number| id(u32::try_from(number).unwrap())).collect();
@@ -146,9 +147,9 @@ fn placed(answer: &WatchLedgerResponse) -> impl Iterator<Item = String> {
 }
 
 #[tokio::test]
-async fn who_stops_reading_holds_up_no_command_is_closed_with_its_position_and_goes_on_there_without_a_gap() {
+async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let mut node = start_with_series().await;
-    // The smallest windows that HTTP/2 has by itself, and every place that there is for those who watch.
+    // Use HTTP/2's small default window, and take every watch permit.
     let endpoint = Channel::from_shared(format!("http://{}", node.admin_address)).unwrap().initial_stream_window_size(65_535);
     let mut idler = AdminServiceClient::new(endpoint.connect().await.unwrap());
     let mut unread = Vec::new();
@@ -156,14 +157,14 @@ async fn who_stops_reading_holds_up_no_command_is_closed_with_its_position_and_g
         let request = WatchLedgerRequest { from_index: 0, after: Vec::new() };
         unread.push(idler.watch_ledger(request).await.unwrap().into_inner());
     }
-    let turned_away = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
-    assert_eq!(info(&turned_away).reason, "OVERLOADED", "every place is taken");
+    let rejected = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
+    assert_eq!(info(&rejected).reason, "OVERLOADED", "every permit is taken");
     // A command that waited until a watcher was closed would miss its own deadline.
     const _: () = assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::LONG_ANSWER_READ_WITHIN.as_secs());
     let orders = place_batches(&mut node).await;
 
     let end = node.status_when(|_| true).await.applied_index + 1;
-    let until = Instant::now() + limits::LONG_ANSWER_READ_WITHIN + PATIENCE;
+    let until = Instant::now() + limits::LONG_ANSWER_READ_WITHIN + TEST_TIMEOUT;
     let mut in_their_place = Vec::new();
     while in_their_place.len() < limits::WATCHES_MAX {
         in_their_place.extend(watch(&mut node, end).await);
@@ -182,7 +183,7 @@ async fn who_stops_reading_holds_up_no_command_is_closed_with_its_position_and_g
     assert_eq!((closed.code(), info(&closed).reason.as_str()), (Code::ResourceExhausted, "OVERLOADED"));
     assert!(seen.len() < orders.len(), "it stopped before the end");
 
-    // Exactly where the error says, behind what the last answer named.
+    // Resume at the index in the error, after the record that the last response named.
     let next_index = metadata(&closed, "next_index").unwrap().parse().unwrap();
     let mut resumed = watch_after(&mut node, next_index, last.next_after).await.unwrap();
     while seen.len() < orders.len() {
@@ -192,7 +193,7 @@ async fn who_stops_reading_holds_up_no_command_is_closed_with_its_position_and_g
 }
 
 #[tokio::test]
-async fn a_position_that_the_log_has_not_reached_is_refused_by_name() {
+async fn position_beyond_the_log_is_rejected() {
     let mut node = start_with_series().await;
     let next_index = node.status_when(|_| true).await.applied_index + 1;
     drop(watch(&mut node, next_index).await.unwrap());
@@ -206,7 +207,7 @@ async fn a_position_that_the_log_has_not_reached_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn an_export_replays_to_the_ledger_that_the_node_says_it_has() {
+async fn export_replays_to_the_reported_state() {
     let mut node = start_with_series().await;
     for number in 1..20 {
         node.client.place_order(order(number)).await.unwrap();

@@ -1,4 +1,5 @@
-//! Who is heard: a member of the same cluster that means this node, and a node without a cluster by nobody but `init`.
+//! Peer identity checks: a node accepts calls meant for it from members of its cluster, and a node
+//! without a cluster accepts only `init`.
 
 use stampede::proto::admin::{InitRequest, NodeRole};
 use stampede::proto::raft::peer_service_client::PeerServiceClient;
@@ -33,12 +34,12 @@ async fn join(node: &TestNode, cluster: &str, from: &str) -> Result<(), Status> 
 }
 
 async fn identify(node: &TestNode, from: &str, to: &str) -> Result<IdentifyResponse, Status> {
-    // Who asks may be of no cluster yet.
+    // The caller may not belong to a cluster yet.
     Ok(peer(node).await.identify(call(IdentifyRequest {}, "", from, to)).await?.into_inner())
 }
 
 #[tokio::test]
-async fn a_cluster_that_is_given_no_name_has_that_of_the_configuration() {
+async fn cluster_name_defaults_to_the_configured_one() {
     let mut node = start().await;
     node.admin.init(InitRequest::default()).await.unwrap();
     assert_eq!(node.identity.data().identity().cluster_name, "test");
@@ -46,7 +47,7 @@ async fn a_cluster_that_is_given_no_name_has_that_of_the_configuration() {
 }
 
 #[tokio::test]
-async fn a_node_of_another_cluster_is_refused_by_name() {
+async fn node_of_another_cluster_is_refused() {
     let node = start_with_series().await;
     let ours = node.identity.data().identity().cluster_id;
     let status = pre_vote(&node, "another-cluster", "2", "1").await.unwrap_err();
@@ -61,18 +62,18 @@ async fn a_node_of_another_cluster_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn a_call_for_another_node_is_not_answered_in_its_name() {
+async fn call_meant_for_another_node_is_refused() {
     let node = start_with_series().await;
     let ours = node.identity.data().identity().cluster_id;
     pre_vote(&node, &ours, "2", "1").await.unwrap();
     let status = pre_vote(&node, &ours, "2", "3").await.unwrap_err();
     assert_eq!((status.code(), info(&status).reason.as_str()), (Code::FailedPrecondition, "PEER_REFUSED"));
-    assert!(status.message().contains("node 2 calls node 3 at this address, where node 1 is"), "{status:?}");
+    assert!(status.message().contains("node 2 called node 3 at the address of node 1"), "{status:?}");
     node.stop().await;
 }
 
 #[tokio::test]
-async fn a_node_without_a_cluster_is_taken_into_one_by_join_and_by_a_configured_member_only() {
+async fn only_a_configured_member_can_join_a_node_to_a_cluster() {
     let node = start().await;
     let status = pre_vote(&node, "cluster-x", "2", "1").await.unwrap_err();
     assert_eq!((status.code(), info(&status).reason.as_str()), (Code::FailedPrecondition, "PEER_REFUSED"));
@@ -88,7 +89,7 @@ async fn a_node_without_a_cluster_is_taken_into_one_by_join_and_by_a_configured_
 }
 
 #[tokio::test]
-async fn a_node_tells_configured_members_of_which_cluster_it_is_and_whether_that_is_made() {
+async fn identify_reports_cluster_to_configured_members() {
     let mut node = start().await;
     assert_eq!(identify(&node, "2", "1").await.unwrap(), IdentifyResponse::default());
     assert_eq!(info(&identify(&node, "9", "1").await.unwrap_err()).reason, "OTHER_CLUSTER");
@@ -103,7 +104,7 @@ async fn a_node_tells_configured_members_of_which_cluster_it_is_and_whether_that
 }
 
 #[tokio::test]
-async fn a_node_that_cannot_save_of_which_cluster_it_is_stops() {
+async fn failure_to_save_identity_stops_the_node() {
     let mut node = start().await;
     // In the way of the file that becomes `NODE`.
     let in_the_way = node.dir.path().join("NODE.tmp");
@@ -119,7 +120,7 @@ async fn a_node_that_cannot_save_of_which_cluster_it_is_stops() {
 }
 
 #[tokio::test]
-async fn an_init_completes_the_cluster_that_another_began_under_its_name_alone() {
+async fn init_completes_partial_cluster_only_with_the_same_name() {
     let mut node = start().await;
     join(&node, "cluster-x", "2").await.unwrap();
     let status = node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
@@ -132,7 +133,7 @@ async fn an_init_completes_the_cluster_that_another_began_under_its_name_alone()
 }
 
 #[tokio::test]
-async fn a_cluster_is_made_once() {
+async fn second_init_is_refused() {
     let mut node = start().await;
     let init = || InitRequest { cluster_name: "test".to_owned() };
     let made = node.admin.init(init()).await.unwrap().into_inner();
@@ -144,7 +145,7 @@ async fn a_cluster_is_made_once() {
 }
 
 #[tokio::test]
-async fn of_inits_that_race_one_makes_the_cluster_and_the_others_are_refused() {
+async fn exactly_one_concurrent_init_succeeds() {
     let node = start().await;
     let init = || {
         let mut admin = node.admin.clone();

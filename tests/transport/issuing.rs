@@ -1,8 +1,8 @@
-//! Orders, payments and look-ups, through each of the three forms of a write.
+//! Orders, payments and look-ups, as unary calls, batches and streams.
 
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
-use stampede::proto::v1::command_result::Result as Answer;
+use stampede::proto::v1::command_result::Result as CommandResponse;
 use tonic::Code;
 
 use crate::support::{info, start_with_series};
@@ -18,7 +18,7 @@ fn payment(number: u32) -> v1::RecordPaymentRequest {
 }
 
 #[tokio::test]
-async fn an_order_is_placed_paid_looked_up_and_its_codes_verify() {
+async fn order_is_placed_paid_read_and_verified() {
     let mut node = start_with_series().await;
     let placed = node.client.place_order(order(1)).await.unwrap().into_inner();
     let paid = node.client.record_payment(payment(1)).await.unwrap().into_inner();
@@ -54,7 +54,7 @@ async fn an_order_is_placed_paid_looked_up_and_its_codes_verify() {
 }
 
 #[tokio::test]
-async fn a_reused_id_is_refused_and_names_the_field() {
+async fn reused_id_is_refused_and_names_the_field() {
     let mut node = start_with_series().await;
     node.client.place_order(order(1)).await.unwrap();
     let other = v1::PlaceOrderRequest { quantity: 3, ..order(1) };
@@ -65,7 +65,7 @@ async fn a_reused_id_is_refused_and_names_the_field() {
 }
 
 #[tokio::test]
-async fn the_same_id_twice_in_one_batch_is_done_once_and_answered_twice() {
+async fn duplicate_in_a_batch_executes_once() {
     let mut node = start_with_series().await;
     let place = || v1::Command { command: Some(Command::PlaceOrder(order(1))) };
     let pay = || v1::Command { command: Some(Command::RecordPayment(payment(1))) };
@@ -74,11 +74,11 @@ async fn the_same_id_twice_in_one_batch_is_done_once_and_answered_twice() {
     let answer = node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap().into_inner();
     let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
     let [
-        Answer::PlaceOrder(first),
-        Answer::PlaceOrder(second),
-        Answer::Error(reused),
-        Answer::RecordPayment(paid),
-        Answer::RecordPayment(again),
+        CommandResponse::PlaceOrder(first),
+        CommandResponse::PlaceOrder(second),
+        CommandResponse::Error(reused),
+        CommandResponse::RecordPayment(paid),
+        CommandResponse::RecordPayment(again),
     ] = results.as_slice()
     else {
         panic!("{results:?}")
@@ -95,7 +95,7 @@ async fn the_same_id_twice_in_one_batch_is_done_once_and_answered_twice() {
 }
 
 #[tokio::test]
-async fn a_payment_that_cannot_issue_is_a_success_and_a_refund_due() {
+async fn payment_that_cannot_issue_succeeds_as_refund_due() {
     let mut node = start_with_series().await;
     node.client.place_order(order(1)).await.unwrap();
     let rows = [
@@ -113,7 +113,7 @@ async fn a_payment_that_cannot_issue_is_a_success_and_a_refund_due() {
 }
 
 #[tokio::test]
-async fn a_stream_answers_every_batch_and_ends_with_its_caller() {
+async fn stream_answers_every_batch_and_ends_with_the_client() {
     let mut node = start_with_series().await;
     let batches: Vec<_> = (1..=20u32)
         .map(|number| v1::SubmitBatchRequest {
@@ -127,8 +127,8 @@ async fn a_stream_answers_every_batch_and_ends_with_its_caller() {
     let mut answers = node.client.submit_stream(tokio_stream::iter(batches)).await.unwrap().into_inner();
     let mut answered = Vec::new();
     while let Some(answer) = answers.message().await.unwrap() {
-        assert!(matches!(answer.results[0].result, Some(Answer::PlaceOrder(_))), "{answer:?}");
-        let Some(Answer::RecordPayment(paid)) = &answer.results[1].result else { panic!("{answer:?}") };
+        assert!(matches!(answer.results[0].result, Some(CommandResponse::PlaceOrder(_))), "{answer:?}");
+        let Some(CommandResponse::RecordPayment(paid)) = &answer.results[1].result else { panic!("{answer:?}") };
         assert_eq!(paid.outcome(), v1::PaymentOutcome::Applied);
         answered.push(answer.batch_id);
     }
@@ -138,7 +138,7 @@ async fn a_stream_answers_every_batch_and_ends_with_its_caller() {
 }
 
 #[tokio::test]
-async fn a_stream_with_a_bad_batch_answers_the_others_first() {
+async fn stream_answers_earlier_batches_before_failing() {
     let mut node = start_with_series().await;
     let good =
         v1::SubmitBatchRequest { batch_id: 1, commands: vec![v1::Command { command: Some(Command::PlaceOrder(order(1))) }] };

@@ -1,4 +1,4 @@
-//! Lists of orders and payments, page by page.
+//! Paginated lists of orders and payments.
 
 use std::collections::BTreeSet;
 
@@ -66,7 +66,7 @@ fn pages_of(page_size: u32) -> ListOrdersRequest {
 }
 
 #[tokio::test]
-async fn all_pages_are_of_the_state_of_the_first() {
+async fn all_pages_come_from_one_snapshot() {
     let mut node = ten_orders().await;
     let mut request = pages_of(3);
     let (mut seen, mut indexes) = (Vec::new(), BTreeSet::new());
@@ -92,7 +92,7 @@ async fn all_pages_are_of_the_state_of_the_first() {
 }
 
 #[tokio::test]
-async fn a_filter_names_states_account_and_time() {
+async fn orders_filter_by_state_account_and_time() {
     let mut node = ten_orders().await;
     let all = ListOrdersRequest::default();
     let placed_at: Vec<i64> =
@@ -115,7 +115,7 @@ async fn a_filter_names_states_account_and_time() {
 }
 
 #[tokio::test]
-async fn payments_are_listed_by_what_became_of_them() {
+async fn payments_filter_by_state_and_gateway() {
     let mut node = ten_orders().await;
     let all = ListPaymentsRequest::default();
     let of = |state: PaymentState| ListPaymentsRequest { states: vec![state.into()], ..ListPaymentsRequest::default() };
@@ -133,9 +133,9 @@ async fn payments_are_listed_by_what_became_of_them() {
 }
 
 #[tokio::test]
-async fn a_payment_is_of_the_account_whose_order_it_is_for() {
+async fn payments_filter_by_the_account_of_their_order() {
     let mut node = ten_orders().await;
-    // Of an order that nobody placed, and so of no account.
+    // A payment for an unknown order, which has no account.
     pay(&mut node, 77, "midtrans", 10_000).await;
     let of = |account: &str| ListPaymentsRequest { account_id: account.to_owned(), ..ListPaymentsRequest::default() };
     let with = |states: Vec<i32>, gateway: &str| ListPaymentsRequest { states, gateway: gateway.to_owned(), ..of("even") };
@@ -152,7 +152,7 @@ async fn a_payment_is_of_the_account_whose_order_it_is_for() {
         let ids: Vec<_> = listed.into_iter().map(|payment| payment.name.unwrap().payment_id).collect();
         assert_eq!(ids, wanted, "{request:?}");
     }
-    // Two of a page: the account belongs to the list that the token goes on with.
+    // With two per page: the token is bound to the account filter.
     let first = payments(&mut node, ListPaymentsRequest { page_size: 2, ..of("even") }).await.unwrap();
     let go_on = |account: &str| ListPaymentsRequest { page_token: first.next_page_token.clone(), page_size: 2, ..of(account) };
     assert_eq!(payments(&mut node, go_on("even")).await.unwrap().payments.len(), 1);
@@ -161,7 +161,7 @@ async fn a_payment_is_of_the_account_whose_order_it_is_for() {
 }
 
 #[tokio::test]
-async fn a_token_is_good_for_its_own_list_at_its_own_node_alone() {
+async fn page_token_is_bound_to_its_list_and_node() {
     let mut node = ten_orders().await;
     let first = orders(&mut node, pages_of(3)).await.unwrap();
     let with = |page_token: &str| ListOrdersRequest { page_token: page_token.to_owned(), ..pages_of(3) };
@@ -190,7 +190,7 @@ async fn a_token_is_good_for_its_own_list_at_its_own_node_alone() {
 }
 
 #[tokio::test]
-async fn only_so_many_states_are_kept_and_a_short_list_keeps_none() {
+async fn open_lists_are_limited_and_single_pages_are_exempt() {
     let mut node = ten_orders().await;
     let mut token = String::new();
     for _ in 0..limits::LISTS_KEPT_MAX {
@@ -200,7 +200,7 @@ async fn only_so_many_states_are_kept_and_a_short_list_keeps_none() {
     let one_more = orders(&mut node, pages_of(3)).await.unwrap_err();
     assert_eq!((one_more.code(), info(&one_more).reason.as_str()), (Code::ResourceExhausted, "OVERLOADED"));
     assert_eq!(orders(&mut node, pages_of(10)).await.unwrap().orders.len(), 10, "one page needs nothing kept");
-    // One that was read to its end makes room, and is gone then.
+    // A fully read list is evicted for a new one.
     let read = ListOrdersRequest { page_token: token.clone(), ..pages_of(9) };
     let read = async |node: &mut TestNode| orders(node, read.clone()).await;
     assert!(read(&mut node).await.unwrap().next_page_token.is_empty());
@@ -210,7 +210,7 @@ async fn only_so_many_states_are_kept_and_a_short_list_keeps_none() {
 }
 
 #[tokio::test]
-async fn what_is_no_filter_is_refused_by_its_field() {
+async fn invalid_filter_names_its_field() {
     let mut node = start_with_series().await;
     let all = ListOrdersRequest::default();
     for (request, field) in [

@@ -1,5 +1,5 @@
-//! The API as a caller meets it: one node on loopback ports and a real data directory, or one whose answers are
-//! scripted.
+//! API tests from a client's point of view, against one node on loopback ports with a real data
+//! directory, or against a scripted node.
 
 // A failed unwrap is a failed test.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]

@@ -1,4 +1,5 @@
-//! Tokens and the nodes that present them, as a cluster of one sees them; the others are only in its log.
+//! Join tokens and membership changes on a single-node cluster. The other members exist only in its
+//! log.
 
 use stampede::proto::admin::member_service_client::MemberServiceClient;
 use stampede::proto::admin::{
@@ -14,7 +15,7 @@ use crate::support::{TestNode, channel, effect, info, start, start_with_series};
 
 const SECRET: &[u8] = &[7; 32];
 const AN_HOUR_MS: i64 = 3_600_000;
-/// Nobody listens there.
+/// A closed port.
 const ELSEWHERE: &str = "127.0.0.1:1";
 
 async fn members(node: &TestNode) -> MemberServiceClient<Channel> {
@@ -55,7 +56,7 @@ fn told(refused: Result<impl std::fmt::Debug, Status>) -> (Code, String) {
 }
 
 #[tokio::test]
-async fn a_token_admits_one_node_under_one_id_however_often_it_asks() {
+async fn token_admits_one_node_idempotently() {
     let node = start_with_series().await;
     let issued = issue(&node, 1, AN_HOUR_MS).await.unwrap();
     assert_eq!(issued.peer_addresses.join(","), node.peer_address);
@@ -86,7 +87,7 @@ async fn a_token_admits_one_node_under_one_id_however_often_it_asks() {
 }
 
 #[tokio::test]
-async fn a_member_is_heard_from_where_the_log_has_it_and_never_again_once_it_is_removed() {
+async fn member_is_accepted_only_at_its_address_and_until_removed() {
     let node = start_with_series().await;
     let cluster = node.identity.data().identity().cluster_id;
     issue(&node, 1, AN_HOUR_MS).await.unwrap();
@@ -119,7 +120,7 @@ async fn a_member_is_heard_from_where_the_log_has_it_and_never_again_once_it_is_
 }
 
 #[tokio::test]
-async fn what_may_not_change_is_refused_by_name() {
+async fn invalid_membership_changes_are_refused() {
     let mut node = start_with_series().await;
     issue(&node, 1, AN_HOUR_MS).await.unwrap();
     admit(&node, asks(&node, 1, 1)).await.unwrap();
@@ -143,7 +144,7 @@ async fn what_may_not_change_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn without_a_cluster_there_is_nobody_to_ask_and_nothing_to_keep() {
+async fn uninitialised_node_refuses_member_and_snapshot_calls() {
     let mut node = start().await;
     let refused = members(&node).await.list_members(ListMembersRequest {}).await.unwrap_err();
     assert_eq!((info(&refused).reason.as_str(), effect(&refused).as_str()), ("NOT_LEADER", "retry"));

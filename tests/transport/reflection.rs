@@ -1,4 +1,4 @@
-//! What a client in another language finds without our proto files, and how it asks for health.
+//! gRPC reflection and health checks, as used by clients without our proto files.
 
 use std::time::Instant;
 
@@ -11,10 +11,10 @@ use tonic_reflection::pb::v1::server_reflection_client::ServerReflectionClient;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 
-use crate::support::{PATIENCE, channel, start};
+use crate::support::{TEST_TIMEOUT, channel, start};
 
 #[tokio::test]
-async fn the_client_port_lists_its_services_and_nothing_of_the_peers() {
+async fn client_port_lists_only_client_services() {
     let node = start().await;
     let channel = Channel::from_shared(format!("http://{}", node.client_address)).unwrap().connect().await.unwrap();
     let list =
@@ -30,7 +30,7 @@ async fn the_client_port_lists_its_services_and_nothing_of_the_peers() {
     let check = HealthCheckRequest { service: "stampede.v1.IssuanceService".to_owned() };
     let mut health = HealthClient::new(channel);
     // The reporter's task sets the status when the port opens: the first answer may come before it.
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TEST_TIMEOUT;
     while health.check(check.clone()).await.ok().map(|answer| answer.into_inner().status()) != Some(ServingStatus::Serving) {
         assert!(Instant::now() < until, "the port never says that it serves");
         tokio::task::yield_now().await;
@@ -39,12 +39,12 @@ async fn the_client_port_lists_its_services_and_nothing_of_the_peers() {
 }
 
 #[tokio::test]
-async fn who_watches_the_health_of_a_node_does_not_keep_its_port_open() {
+async fn health_watcher_does_not_keep_port_open() {
     let node = start().await;
     let mut health = HealthClient::new(channel(&node.client_address).await);
     let mut told = health.watch(HealthCheckRequest::default()).await.unwrap().into_inner();
     node.close_ports();
     let ended = async { while told.message().await.unwrap().is_some() {} };
-    tokio::time::timeout(PATIENCE, ended).await.unwrap();
+    tokio::time::timeout(TEST_TIMEOUT, ended).await.unwrap();
     node.stop().await;
 }

@@ -1,4 +1,4 @@
-//! Answers as large as the ledger, to callers that do not read them.
+//! Ledger scans whose clients do not read them.
 
 use std::time::Instant;
 
@@ -11,9 +11,9 @@ use stampede::proto::v1::command::Command;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
-use crate::support::{PATIENCE, TestNode, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, TestNode, info, series, start_with_series};
 
-/// More than a connection and both of its ends hold of one answer.
+/// More than the buffers of a connection and its two ends can hold for one scan.
 const ORDERS: usize = 10 * limits::BATCH_COMMANDS_MAX;
 
 async fn place_orders(node: &mut TestNode) {
@@ -35,10 +35,10 @@ async fn scan(admin: &mut AdminServiceClient<Channel>) -> Result<Streaming<ScanL
 }
 
 #[tokio::test]
-async fn scans_that_nobody_reads_are_few_and_the_next_one_is_turned_away_until_one_ends() {
+async fn excess_scan_is_rejected_until_one_ends() {
     let mut node = start_with_series().await;
     place_orders(&mut node).await;
-    // The smallest windows that HTTP/2 has by itself.
+    // Use HTTP/2's small default window.
     let endpoint = Channel::from_shared(format!("http://{}", node.admin_address)).unwrap().initial_stream_window_size(65_535);
     let mut admin = AdminServiceClient::new(endpoint.connect().await.unwrap());
     let mut unread = Vec::new();
@@ -51,7 +51,7 @@ async fn scans_that_nobody_reads_are_few_and_the_next_one_is_turned_away_until_o
     }
 
     unread.pop();
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TEST_TIMEOUT;
     let mut whole = loop {
         match scan(&mut admin).await {
             Ok(whole) => break whole,

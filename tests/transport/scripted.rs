@@ -1,4 +1,4 @@
-//! What a healthy cluster does not show: a node whose answers are scripted, behind the real client port.
+//! Cases that a healthy cluster does not produce, with a scripted node behind the real client port.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -13,7 +13,7 @@ use stampede::domain::{
 };
 use stampede::limits;
 use stampede::proto::v1;
-use stampede::proto::v1::command_result::Result as Answer;
+use stampede::proto::v1::command_result::Result as CommandResponse;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::StorageError;
 use stampede::transport::gateways::Gateways;
@@ -26,7 +26,7 @@ use tonic::{Code, Request};
 use tonic_types::StatusExt;
 
 use crate::gateways::{paid, send_to, told};
-use crate::support::{PATIENCE, channel, effect, info, key, secrets};
+use crate::support::{TEST_TIMEOUT, channel, effect, info, key, secrets};
 
 /// Longer than any deadline of these tests.
 const STALL: Duration = Duration::from_secs(3);
@@ -38,7 +38,7 @@ struct ScriptedNode {
     script: Script,
     takes: Duration,
     view: ScriptedView,
-    /// Commands that are under way now, and the most that ever were.
+    /// Commands in flight: the current number and the peak.
     commands: Arc<[AtomicUsize; 2]>,
     reads: Arc<AtomicUsize>,
 }
@@ -174,8 +174,8 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stop_told) = watch::channel(false);
     let signals = Signals { serving: watch::channel(true).1, stop: stop_told };
-    let edge = Edge::start(node, key(), Arc::new(|_| ())).unwrap();
-    tokio::spawn(serve_client(listener, edge, CallMetrics::new(), signals));
+    let handler = Edge::start(node, key(), Arc::new(|_| ())).unwrap();
+    tokio::spawn(serve_client(listener, handler, CallMetrics::new(), signals));
     (IssuanceServiceClient::new(channel(&address).await), stop)
 }
 
@@ -191,12 +191,12 @@ fn batch(batch_id: u64, commands: usize) -> v1::SubmitBatchRequest {
 }
 
 fn serials(result: &v1::CommandResult) -> &v1::SerialRange {
-    let Some(Answer::RecordPayment(paid)) = &result.result else { panic!("{result:?}") };
+    let Some(CommandResponse::RecordPayment(paid)) = &result.result else { panic!("{result:?}") };
     paid.serials.as_ref().unwrap()
 }
 
 #[tokio::test]
-async fn what_consensus_says_reaches_the_caller_with_code_effect_leader_and_retry_time() {
+async fn consensus_errors_carry_code_effect_leader_and_retry_delay() {
     let leader = Some(3);
     let retry = |reason| SubmitError::Retry { leader, reason };
     let unknown = |reason| SubmitError::Unknown { leader, reason };
@@ -223,7 +223,7 @@ async fn what_consensus_says_reaches_the_caller_with_code_effect_leader_and_retr
         assert_eq!(address, if knows_leader { "10.0.0.3:7700" } else { "" }, "{reason}");
 
         let answer = client.submit_batch(batch(1, 1)).await.unwrap().into_inner();
-        let Some(Answer::Error(error)) = &answer.results[0].result else { panic!("{answer:?}") };
+        let Some(CommandResponse::Error(error)) = &answer.results[0].result else { panic!("{answer:?}") };
         assert_eq!((error.code, error.reason.as_str()), (code as i32, reason));
         assert_eq!(error.effect().as_str_name(), format!("EFFECT_{}", says.to_uppercase()));
         assert_eq!((u64::from(error.retry_after_ms), error.leader_address.as_str()), (retry_ms, address.as_str()), "{reason}");
@@ -237,25 +237,26 @@ fn with_another_key() -> ScriptedNode {
 }
 
 #[tokio::test]
-async fn a_write_that_was_done_and_cannot_be_printed_is_unknown_and_keeps_its_receipt() {
+async fn key_mismatch_after_write_is_unknown_and_keeps_receipt() {
     let (mut client, _port) = serve(with_another_key()).await;
     let status = client.record_payment(payment()).await.unwrap_err();
     assert_eq!((status.code(), info(&status).reason.as_str()), (Code::Internal, "SERIAL_KEY_MISMATCH"));
     assert_eq!((effect(&status).as_str(), info(&status).metadata["log_index"].as_str()), ("unknown", "9"));
     let answer = client.submit_batch(batch(1, 2)).await.unwrap().into_inner();
-    let Some(Answer::Error(error)) = &answer.results[1].result else { panic!("{answer:?}") };
+    let Some(CommandResponse::Error(error)) = &answer.results[1].result else { panic!("{answer:?}") };
     assert_eq!((error.reason.as_str(), error.effect()), ("SERIAL_KEY_MISMATCH", v1::Effect::Unknown));
     assert_eq!(error.receipt.unwrap().position, Some(v1::Position { log_index: 9, offset: 1 }));
 }
 
 #[tokio::test]
-async fn a_node_with_another_key_calls_no_genuine_code_forged_and_no_forged_code_genuine() {
+async fn node_with_wrong_key_verifies_no_code() {
     let number = StampNumber::new(5).unwrap();
     let made_with = |bytes, series| serial_code::encode(&SerialKey::from_bytes(bytes), series, number).to_string();
     let (mut client, _port) = serve(with_another_key()).await;
     // Opened a moment ago: this node has not seen it yet.
     let newest = SeriesCode::new("ZZZ").unwrap();
-    // The series' own key, before this node has met any series and after, then this node's.
+    // Codes of the series' own key, before and after this node has cached a series, then a code of
+    // this node's key.
     for code in [made_with([8; 32], series_code()), made_with([8; 32], newest), made_with([7; 32], series_code())] {
         let request = v1::VerifySerialRequest { code, ..Default::default() };
         let status = client.verify_serial(request).await.unwrap_err();
@@ -264,13 +265,13 @@ async fn a_node_with_another_key_calls_no_genuine_code_forged_and_no_forged_code
 }
 
 #[tokio::test]
-async fn a_node_with_another_key_names_no_strangers_money_and_records_what_is_ours() {
+async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (_port, stop) = watch::channel(false);
-    let edge = Edge::start(with_another_key(), key(), Arc::new(|_| ())).unwrap();
+    let handler = Edge::start(with_another_key(), key(), Arc::new(|_| ())).unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
-    tokio::spawn(serve_webhooks(listener, edge, gateways, Arc::default(), stop));
+    tokio::spawn(serve_webhooks(listener, handler, gateways, Arc::default(), stop));
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
         let told = told(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
         assert_eq!(told, (answer.0, answer.1.to_owned()), "{order}");
@@ -278,11 +279,11 @@ async fn a_node_with_another_key_names_no_strangers_money_and_records_what_is_ou
 }
 
 #[tokio::test]
-async fn a_made_up_code_is_told_without_a_read_whether_there_is_such_a_series_or_not() {
+async fn forged_code_is_detected_without_a_read() {
     let there = node(issues(2));
     let reads = there.reads.clone();
     let (mut client, _port) = serve(there).await;
-    // By this the node has met a series, as it has of those that are open when it starts.
+    // This call caches a series, as a real node does at start-up.
     let genuine = serial_code::encode(&key(), series_code(), StampNumber::new(5).unwrap());
     let request = v1::VerifySerialRequest { code: genuine.to_string(), ..Default::default() };
     assert_eq!(client.verify_serial(request).await.unwrap().into_inner().status(), v1::SerialStatus::Unknown);
@@ -297,10 +298,10 @@ async fn a_made_up_code_is_told_without_a_read_whether_there_is_such_a_series_or
 }
 
 #[tokio::test]
-async fn the_codes_of_an_answer_are_bounded_and_its_numbers_always_there() {
+async fn codes_per_response_are_limited_and_numbers_always_present() {
     for (quantity, commands, printed) in [(10_000, 3, 2), (1_000, 1_000, 20), (2, 1_000, 1_000)] {
         let (mut client, _port) = serve(node(issues(quantity))).await;
-        // A client as the library makes it reads it: 4 MiB.
+        // A client with the default 4 MiB message limit can read it.
         let answer = client.submit_batch(batch(1, commands)).await.unwrap().into_inner();
         for (at, result) in answer.results.iter().enumerate() {
             let range = serials(result);
@@ -311,7 +312,7 @@ async fn the_codes_of_an_answer_are_bounded_and_its_numbers_always_there() {
 }
 
 #[tokio::test]
-async fn printing_many_codes_lets_other_calls_have_their_turn() {
+async fn generating_many_codes_yields_to_other_tasks() {
     let (client, _port) = serve(node(issues(10_000))).await;
     let turns = Arc::new(AtomicUsize::new(0));
     let counted = turns.clone();
@@ -330,16 +331,16 @@ async fn printing_many_codes_lets_other_calls_have_their_turn() {
 }
 
 #[tokio::test]
-async fn a_disk_that_stalls_holds_no_read_beyond_its_deadline() {
+async fn read_on_stalled_disk_fails_within_its_deadline() {
     let mut stalled = node(issues(1));
     stalled.view.stall = STALL;
     let (mut client, _port) = serve(stalled).await;
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TEST_TIMEOUT;
     let status = loop {
         let mut request = Request::new(v1::GetOrderRequest { order_id: ID.into(), consistency: 0 });
         request.set_timeout(Duration::from_millis(300));
         let status = client.get_order(request).await.unwrap_err();
-        // On a machine that does much else the client's own clock may be first.
+        // On a busy machine, the client's own timeout may fire first.
         if status.get_details_error_info().is_some() {
             break status;
         }
@@ -349,7 +350,7 @@ async fn a_disk_that_stalls_holds_no_read_beyond_its_deadline() {
 }
 
 #[tokio::test]
-async fn a_stream_has_no_more_commands_under_way_than_a_node_takes_from_one() {
+async fn stream_limits_its_commands_in_flight() {
     let slow = ScriptedNode { takes: Duration::from_millis(100), ..node(issues(1)) };
     let commands = slow.commands.clone();
     let (mut client, _port) = serve(slow).await;

@@ -1,4 +1,4 @@
-//! A cluster of one node, in this process.
+//! Test fixture: an in-process cluster of one node.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -25,10 +25,10 @@ use tonic::Status;
 use tonic::transport::Channel;
 use tonic_types::{ErrorInfo, StatusExt};
 
-/// Everything must have happened by then; a test that reaches it has failed.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+/// Upper bound on any wait. A test that reaches it has failed.
+pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Of the gateways: two keys are active while one replaces the other.
+/// Gateway secrets. Two keys are active, as during a rotation.
 pub(crate) const OLD_KEY: &str = "server-key-of-may";
 pub(crate) const NEW_KEY: &str = "server-key-of-june";
 pub(crate) const TOKEN: &str = "callback-token";
@@ -87,7 +87,7 @@ pub(crate) fn secrets() -> Secrets {
     Secrets { midtrans: [OLD_KEY, NEW_KEY].map(Secret::new).to_vec(), xendit: vec![Secret::new(TOKEN)] }
 }
 
-/// With these gateways' notices.
+/// Starts a node that accepts notifications from these gateways.
 pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
     let dir = tempfile::tempdir().unwrap();
     let data = Arc::new(DataDir::open(dir.path(), 1).unwrap());
@@ -111,12 +111,13 @@ pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
     let storage_errors = Arc::new(Mutex::new(Vec::new()));
     let seen = storage_errors.clone();
     let on_storage_error: OnStorageError = Arc::new(move |error| seen.lock().unwrap().push(error.clone()));
-    let edge = Edge::start(node.clone(), key(), on_storage_error.clone()).unwrap();
+    let handler = Edge::start(node.clone(), key(), on_storage_error.clone()).unwrap();
     let member = MemberNode { node_id: 1, peer_address: peer_address.clone(), client_address: client_address.clone() };
-    let service = Admin::new(edge.clone(), identity.clone(), vec![member], calls.clone(), Instant::now(), signals.stop.clone());
+    let service =
+        Admin::new(handler.clone(), identity.clone(), vec![member], calls.clone(), Instant::now(), signals.stop.clone());
     let notices = Arc::<NoticeMetrics>::default();
-    tokio::spawn(serve_webhooks(webhook, edge.clone(), gateways, notices.clone(), signals.stop.clone()));
-    tokio::spawn(serve_client(client, edge, calls.clone(), signals.clone()));
+    tokio::spawn(serve_webhooks(webhook, handler.clone(), gateways, notices.clone(), signals.stop.clone()));
+    tokio::spawn(serve_client(client, handler, calls.clone(), signals.clone()));
     tokio::spawn(serve_admin(admin, service, Arc::new(Canned::default()), signals.clone()));
     tokio::spawn(serve_peers(peer, node.clone(), identity.clone(), calls.clone(), on_storage_error, signals.stop));
     TestNode {
@@ -137,7 +138,7 @@ pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
     }
 }
 
-/// Who runs the node, of a test: notes what it is told, and has two files.
+/// Fake diagnostics: remembers the log filter and returns fixed files.
 #[derive(Default)]
 struct Canned {
     filter: Mutex<String>,
@@ -170,10 +171,10 @@ impl LooksInside for Canned {
     }
 }
 
-/// More than one message takes.
+/// Larger than one message.
 pub(crate) const LARGE_FILE_BYTES: usize = 3 * stampede::limits::DEBUG_CHUNK_BYTES / 2;
 
-/// Leads, and has the series `AAA` of a hundred stamps.
+/// Starts a leader that has the series `AAA` with a hundred stamps.
 pub(crate) async fn start_with_series() -> TestNode {
     start_with_series_taking(Gateways { secrets: secrets(), midtrans_status: None }).await
 }
@@ -198,7 +199,7 @@ pub(crate) fn series(code: &str) -> OpenSeriesRequest {
 
 impl TestNode {
     pub(crate) async fn status_when(&mut self, reached: impl Fn(&GetStatusResponse) -> bool) -> GetStatusResponse {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + TEST_TIMEOUT;
         loop {
             let status = self.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner();
             if reached(&status) {
@@ -209,12 +210,12 @@ impl TestNode {
         }
     }
 
-    /// What ends a node, since the last time.
+    /// Returns the fatal storage errors since the last call.
     pub(crate) fn take_storage_errors(&self) -> Vec<StorageError> {
         std::mem::take(&mut self.storage_errors.lock().unwrap())
     }
 
-    /// What is under way goes on; streams without an end are told to end.
+    /// Closes the ports. Calls in flight continue, and endless streams are ended.
     pub(crate) fn close_ports(&self) {
         self.stop.send_replace(true);
     }

@@ -1,4 +1,5 @@
-//! `SupportService`: its limits, and files in parts. (What is behind it, `tests/cluster` shows of real nodes.)
+//! `SupportService`: its limits and chunked files. `tests/cluster` covers the diagnostics of real
+//! nodes.
 
 use stampede::proto::admin::support_service_client::SupportServiceClient;
 use stampede::proto::admin::{
@@ -19,7 +20,7 @@ async fn set(node: &TestNode, filter: &str, for_ms: i64) -> Result<String, Statu
 }
 
 #[tokio::test]
-async fn what_the_log_lets_through_is_set_for_a_second_to_a_day_and_told() {
+async fn log_filter_is_set_for_one_second_to_one_day() {
     let node = start().await;
     assert_eq!(set(&node, "debug", 1_000).await.unwrap(), "debug for 1s");
     assert_eq!(set(&node, "debug", 86_400_000).await.unwrap(), "debug for 86400s");
@@ -43,7 +44,7 @@ async fn what_the_log_lets_through_is_set_for_a_second_to_a_day_and_told() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_larger_than_a_message_comes_in_parts_and_an_empty_one_comes_too() {
+async fn large_file_is_chunked_and_empty_file_is_sent() {
     let node = start().await;
     let request = CollectDebugFilesRequest { unredacted: false, metrics_apart_ms: 5_000 };
     let mut answer = support(&node).await.collect_debug_files(request).await.unwrap().into_inner();

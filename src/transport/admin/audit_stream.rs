@@ -1,5 +1,7 @@
-//! The audit record as streams: exported for auditors, up to now; and as events for those who watch, without an end. Both read it
-//! page by page from whatever state is the newest: records never change, so no state has to be kept for a slow reader.
+//! Audit record streams: a finite export for auditors, and an endless event stream for watchers.
+//!
+//! Both read page by page from the newest state. Records never change, so a slow reader needs no
+//! snapshot of its own.
 
 use std::time::Duration;
 
@@ -21,13 +23,13 @@ use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
-/// The first log index that is not applied, and every node of a majority knows so.
+/// Returns the index after the last applied entry, as confirmed by a linearizable read.
 ///
 /// # Errors
-/// `POSITION_AHEAD`: `from` is behind it. As any linearizable read.
-pub(crate) async fn end_of_history(edge: &Edge<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
+/// `POSITION_AHEAD` if `from` is past that index, and the errors of any linearizable read.
+pub(crate) async fn end_of_history(handler: &Edge<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
     let end = |view: &RocksView| Ok(view.index().map_or(0, |applied| applied + 1));
-    let (_, end) = edge.read(Consistency::Linearizable, within, end).await?;
+    let (_, end) = handler.read(Consistency::Linearizable, within, end).await?;
     if from <= end {
         return Ok(end);
     }
@@ -35,35 +37,35 @@ pub(crate) async fn end_of_history(edge: &Edge<ClusterNode>, from: u64, within: 
     Err(Failure::new(Reason::PositionAhead, message).with("next_index", end))
 }
 
-/// Whether the record before `from` is the one that the caller went on from.
+/// Checks that `after` names the record before `from`, so that the client resumes the same history.
 ///
 /// # Errors
 /// `POSITION_GONE`.
-pub(crate) async fn same_history(edge: &Edge<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
+pub(crate) async fn same_history(handler: &Edge<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
     let Some(before) = from.checked_sub(1).filter(|_| !after.is_empty()) else { return Ok(()) };
-    let view = edge.node().ledger().view();
-    let page = look_up(edge, move || view.audit_page(before)).await?;
+    let view = handler.node().ledger().view();
+    let page = look_up(handler, move || view.audit_page(before)).await?;
     if page.first().is_some_and(|record| AuditName::of(record).as_bytes() == after) {
         return Ok(());
     }
-    let message = format!("the ledger has another history before log index {from} than the caller went on from");
+    let message = format!("the ledger's history before log index {from} differs from the one that the client resumes");
     Err(Failure::new(Reason::PositionGone, message).with("from_index", from))
 }
 
-/// The records from `from` on and before `end`.
+/// Streams the records in `from..end`.
 pub(crate) fn export(
-    edge: Edge<ClusterNode>,
+    handler: Edge<ClusterNode>,
     from: u64,
     end: u64,
 ) -> BoxStream<'static, Result<admin::ExportAuditResponse, Status>> {
     let pages = stream::try_unfold(from, move |from| {
-        let edge = edge.clone();
+        let handler = handler.clone();
         async move {
             if from >= end {
                 return Ok(None);
             }
-            let view = edge.node().ledger().view();
-            let page = look_up(&edge, move || view.audit_page(from))
+            let view = handler.node().ledger().view();
+            let page = look_up(&handler, move || view.audit_page(from))
                 .await
                 .map_err(|failure| failure.with("next_index", from).status())?;
             let next = from + page.len() as u64;
@@ -74,57 +76,58 @@ pub(crate) fn export(
     pages.try_flatten().boxed()
 }
 
-/// What happens from `from` on, until the node stops.
+/// Streams the events from index `from` until the node stops.
 pub(crate) fn watch(
-    edge: Edge<ClusterNode>,
+    handler: Edge<ClusterNode>,
     from: u64,
     stop: watch::Receiver<bool>,
 ) -> BoxStream<'static, Result<admin::WatchLedgerResponse, Status>> {
     let pages = stream::try_unfold((from, stop), move |(from, mut stop)| {
-        let edge = edge.clone();
+        let handler = handler.clone();
         async move {
-            let answers = tokio::select! {
+            let responses = tokio::select! {
                 biased;
-                // A sender that is gone will not stop anything.
+                // A dropped sender is not a stop signal.
                 Ok(_) = stop.wait_for(|stop| *stop) => Err(Failure::new(Reason::Draining, "the node is stopping")),
-                answers = told_from(&edge, from) => answers,
+                responses = told_from(&handler, from) => responses,
             };
-            let answers = answers.map_err(|failure| failure.with("next_index", from).status())?;
-            let next = answers.last().map_or(from, |last| last.next_index);
-            Ok::<_, Status>(Some((stream::iter(answers.into_iter().map(Ok)), (next, stop))))
+            let responses = responses.map_err(|failure| failure.with("next_index", from).status())?;
+            let next = responses.last().map_or(from, |last| last.next_index);
+            Ok::<_, Status>(Some((stream::iter(responses.into_iter().map(Ok)), (next, stop))))
         }
     });
     pages.try_flatten().boxed()
 }
 
-/// The next page of events; a mark of progress if nothing happens for a while, or nothing that is told.
-async fn told_from(edge: &Edge<ClusterNode>, from: u64) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
-    match timeout(limits::WATCH_PROGRESS_INTERVAL, edge.node().applied(from)).await {
+/// Returns the next page of events, or a progress marker if the log is idle for a while or its new
+/// entries have no events.
+async fn told_from(handler: &Edge<ClusterNode>, from: u64) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
+    match timeout(limits::WATCH_PROGRESS_INTERVAL, handler.node().applied(from)).await {
         Ok(true) => {}
         Ok(false) => return Err(Failure::new(Reason::NodeStopped, "consensus has stopped")),
-        // Nothing happens, or this node does not hear of it: only a majority knows.
+        // Either the log is idle or this node is partitioned. Only a quorum read can tell which.
         Err(_) => {
-            if end_of_history(edge, from, limits::WATCH_PROGRESS_INTERVAL).await? == from {
+            if end_of_history(handler, from, limits::WATCH_PROGRESS_INTERVAL).await? == from {
                 return Ok(vec![mark(from, Vec::new())]);
             }
         }
     }
-    let view = edge.node().ledger().view();
-    let (next_index, next_after, mut answers) = look_up(edge, move || {
+    let view = handler.node().ledger().view();
+    let (next_index, next_after, mut responses) = look_up(handler, move || {
         let page = view.audit_page(from)?;
-        let told = page.iter().map(|record| Ok(told(record, &decode_audit_record(record)?)));
-        let told: Result<Vec<_>, StorageError> = told.collect();
+        let decoded = page.iter().map(|record| Ok(told(record, &decode_audit_record(record)?)));
+        let decoded: Result<Vec<_>, StorageError> = decoded.collect();
         let next_after = page.last().map_or_else(Vec::new, |record| name(record));
-        Ok((from + page.len() as u64, next_after, told?.into_iter().flatten().collect::<Vec<_>>()))
+        Ok((from + page.len() as u64, next_after, decoded?.into_iter().flatten().collect::<Vec<_>>()))
     })
     .await?;
-    if answers.last().is_none_or(|last| last.next_index < next_index) {
-        answers.push(mark(next_index, next_after));
+    if responses.last().is_none_or(|last| last.next_index < next_index) {
+        responses.push(mark(next_index, next_after));
     }
-    Ok(answers)
+    Ok(responses)
 }
 
-/// `next_after` is empty if nothing came since the answer before.
+/// Builds a progress marker. `next_after` is empty if no record was added since the last response.
 fn mark(next_index: u64, next_after: Vec<u8>) -> admin::WatchLedgerResponse {
     admin::WatchLedgerResponse { next_index, entry: None, next_after }
 }
@@ -146,12 +149,12 @@ fn told(stored: &[u8], record: &AuditRecord) -> Option<admin::WatchLedgerRespons
 }
 
 async fn look_up<T: Send + 'static>(
-    edge: &Edge<ClusterNode>,
+    handler: &Edge<ClusterNode>,
     read: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
 ) -> Result<T, Failure> {
-    // Also of a stream that began before.
-    if edge.node().ledger_differs() {
+    // Checked for every page, because the ledger may diverge after the stream has started.
+    if handler.node().ledger_differs() {
         return Err(Failure::new(Reason::LedgerDiffers, RetryReason::LedgerDiffers.to_string()));
     }
-    edge.look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, read).await
+    handler.look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, read).await
 }

@@ -1,4 +1,6 @@
-//! `stampede.drill.v1.DrillService`: what a drill does to this process from within. Not in a release (`src/lib.rs`).
+//! `stampede.drill.v1.DrillService`: in-process fault injection for drills.
+//!
+//! Release builds exclude it (see `src/lib.rs`).
 
 use tonic::{Request, Response, Status};
 
@@ -26,7 +28,7 @@ impl DrillService for Drill {
         let ArmCrashPointRequest { point } = request.into_inner();
         let known = crash_point::POINTS.iter().copied().find(|known| *known == point);
         if known.is_none() && !point.is_empty() {
-            return Err(Status::invalid_argument(format!("point: {point:?} is no crash point of this build")));
+            return Err(Status::invalid_argument(format!("point: {point:?} is not a crash point of this build")));
         }
         tracing::warn!(event = "drill_crash_point", point, "a drill armed a crash point");
         crash_point::arm(known);

@@ -1,4 +1,4 @@
-//! From audit records to events: what took effect, in the order of the log.
+//! Conversion of audit records to ledger events: the commands that took effect, in log order.
 
 use crate::domain::{Command, Outcome, PaymentOutcome};
 use crate::proto::admin;
@@ -6,7 +6,7 @@ use crate::proto::admin::ledger_event::Event;
 use crate::storage::audit::{AuditRecord, AuditedCommand};
 use crate::transport::wire;
 
-/// Empty for an entry that changed nothing.
+/// Returns the events of one record, or none if its entry changed nothing.
 #[must_use]
 pub(crate) fn events(record: &AuditRecord) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
@@ -65,7 +65,7 @@ fn of_command(audited: &AuditedCommand) -> Vec<Event> {
             admin::logged_command::Command::OpenSeries(terms) => Event::SeriesOpened(terms),
             admin::logged_command::Command::SettleRefund(refund) => Event::RefundSettled(refund),
             admin::logged_command::Command::SetPolicy(terms) => Event::PolicySet(terms),
-            // The ledger never answers so: the replay of the audit record would tell.
+            // The ledger never produces this outcome. A replay of the audit record would report it.
             _ => return Vec::new(),
         },
     };

@@ -1,5 +1,6 @@
-//! The whole ledger of one state and the whole log that is left, record by record, for auditors and drills. How long they may take,
-//! and how many at once, is said in [`long_answers`](super::streaming).
+//! Record-by-record exports of one ledger state and of the retained log, for auditors and drills.
+//!
+//! The `streaming` module limits their duration and concurrency.
 
 use std::ops::ControlFlow;
 
@@ -19,13 +20,13 @@ use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
-/// The inner error: why it ended before it was complete.
+/// Sends the header and then every record. The inner error says why the scan ended early.
 pub(crate) fn send_scan(
     scan: &LedgerScan,
     node_id: u64,
-    reader: &Reader<admin::ScanLedgerResponse>,
+    sender: &Reader<admin::ScanLedgerResponse>,
 ) -> Result<Result<(), Status>, StorageError> {
-    let send = |item| reader.give_blocking(admin::ScanLedgerResponse { item: Some(item) });
+    let send = |item| sender.give_blocking(admin::ScanLedgerResponse { item: Some(item) });
     let meta = scan.meta();
     let header = Item::Header(admin::ScanHeader {
         node_id,
@@ -46,7 +47,7 @@ pub(crate) fn send_scan(
             Change::Refund(refund) => Item::Refund(wire::refund(&refund)),
             Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
-            // They stand in the header.
+            // The header already has the totals.
             Change::Totals(_) => return ControlFlow::Continue(()),
         };
         sent = send(item);
@@ -55,29 +56,29 @@ pub(crate) fn send_scan(
     Ok(sent)
 }
 
-/// Page after page up to `until`.
+/// Streams the log page by page, up to and including index `until`.
 pub(crate) fn export(
-    edge: Edge<ClusterNode>,
+    handler: Edge<ClusterNode>,
     first: Vec<CommittedEntry>,
     until: u64,
 ) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
     let next_page = move |page: Option<Vec<CommittedEntry>>| {
-        let edge = edge.clone();
+        let handler = handler.clone();
         async move {
             let page = page?;
             let last = page.last()?.position.index;
             let rest = if last >= until {
                 Ok(None)
             } else {
-                edge.node().export_log(last + 1, limits::EXPORT_ENTRIES_PAGE).await.map(Some)
+                handler.node().export_log(last + 1, limits::EXPORT_ENTRIES_PAGE).await.map(Some)
             };
-            let mut answers: Vec<_> =
+            let mut responses: Vec<_> =
                 page.into_iter().filter(|entry| entry.position.index <= until).map(|entry| Ok(exported(entry))).collect();
             match rest {
-                Ok(rest) => Some((stream::iter(answers), rest)),
+                Ok(rest) => Some((stream::iter(responses), rest)),
                 Err(error) => {
-                    answers.push(Err(unexported(&edge, error).status()));
-                    Some((stream::iter(answers), None))
+                    responses.push(Err(unexported(&handler, error).status()));
+                    Some((stream::iter(responses), None))
                 }
             }
         }
@@ -85,12 +86,12 @@ pub(crate) fn export(
     stream::unfold(Some(first), next_page).flatten().boxed()
 }
 
-pub(crate) fn unexported(edge: &Edge<ClusterNode>, error: ExportError) -> Failure {
+pub(crate) fn unexported(handler: &Edge<ClusterNode>, error: ExportError) -> Failure {
     match error {
         ExportError::Purged { first_index } => {
             Failure::new(Reason::LogPurged, error.to_string()).with("first_index", first_index)
         }
-        ExportError::Storage(error) => edge.stop_for(error),
+        ExportError::Storage(error) => handler.stop_for(error),
     }
 }
 

@@ -1,4 +1,4 @@
-//! `stampede.admin.v1.MemberService`: who is a member, on the operators' port.
+//! `stampede.admin.v1.MemberService`: cluster membership, on the admin port.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,29 +19,29 @@ use crate::transport::peers::ClusterIdentity;
 use crate::transport::wire::{deadline, validate};
 
 pub struct Members {
-    edge: Edge<ClusterNode>,
+    handler: Edge<ClusterNode>,
     identity: ClusterIdentity,
     calls: Arc<CallMetrics>,
 }
 
 impl Members {
     #[must_use]
-    pub fn new(edge: Edge<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
-        Self { edge, identity, calls }
+    pub fn new(handler: Edge<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
+        Self { handler, identity, calls }
     }
 
     async fn change(&self, change: MemberChange, dry_run: bool, within: Duration) -> Result<admin::MemberPlan, Failure> {
-        let made = self.edge.node().change_members(change, dry_run, within).await;
+        let made = self.handler.node().change_members(change, dry_run, within).await;
         made.map(plan).map_err(|error| self.told(error))
     }
 
     fn told(&self, error: MemberError) -> Failure {
         let leader = if let MemberError::NotLeader { leader } = &error { *leader } else { None };
-        self.edge.with_leader(error.into(), leader)
+        self.handler.with_leader(error.into(), leader)
     }
 
     fn list(&self) -> Result<admin::ListMembersResponse, Failure> {
-        let node = self.edge.node();
+        let node = self.handler.node();
         let now = node.status();
         if !now.leads() {
             return Err(self.told(MemberError::NotLeader { leader: now.leader }));
@@ -77,10 +77,10 @@ impl Members {
         let token = validate::fixed_bytes("token_id", &request.token_id)?;
         let secret = validate::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
-        let issued = self.edge.node().issue_token(token, secret, valid_for_ms, within).await;
+        let issued = self.handler.node().issue_token(token, secret, valid_for_ms, within).await;
         let issued = issued.map_err(|error| self.told(error))?;
         let identity = self.identity.data().identity();
-        let members = self.edge.node().status().members;
+        let members = self.handler.node().status().members;
         Ok(admin::CreateJoinTokenResponse {
             cluster_id: identity.cluster_id,
             cluster_name: identity.cluster_name,
@@ -90,7 +90,7 @@ impl Members {
     }
 }
 
-/// Times are far below the end of either.
+/// Converts a timestamp. Real ones are far below the maximum of either type.
 fn millis(time_ms: u64) -> i64 {
     i64::try_from(time_ms).unwrap_or(i64::MAX)
 }
@@ -109,9 +109,9 @@ fn plan(plan: MemberPlan) -> admin::MemberPlan {
     }
 }
 
-/// Ids are from 1: 0 is one that was left out.
+/// Node ids start at 1, so 0 means that the field was omitted.
 fn node_id(field: &'static str, node_id: u64) -> Result<u64, Failure> {
-    if node_id == 0 { Err(Failure::invalid(field, "must be a node's id, is 0")) } else { Ok(node_id) }
+    if node_id == 0 { Err(Failure::invalid(field, "must be a node id, is 0")) } else { Ok(node_id) }
 }
 
 #[tonic::async_trait]
@@ -167,7 +167,7 @@ impl MemberService for Members {
             let (old, new) = (request.old_node_id, request.new_node_id);
             let change = MemberChange::Replace { old: node_id("old_node_id", old)?, new: node_id("new_node_id", new)? };
             if old == new {
-                return Err(Failure::invalid("new_node_id", "must be another node than old_node_id").status());
+                return Err(Failure::invalid("new_node_id", "must differ from old_node_id").status());
             }
             let plan = Some(self.change(change, request.dry_run, within).await?);
             Ok(Response::new(admin::ReplaceMemberResponse { plan }))
@@ -176,14 +176,16 @@ impl MemberService for Members {
     }
 }
 
-/// What a new node presents, parsed.
+/// Validated ids from the request of a joining node.
 pub(crate) struct Presented {
     pub(crate) token: [u8; 16],
     pub(crate) joiner: [u8; 16],
 }
 
+/// Validates the request of a joining node.
+///
 /// # Errors
-/// `INVALID_FIELD`; `OTHER_CLUSTER`: the token is another cluster's.
+/// `INVALID_FIELD`, or `OTHER_CLUSTER` if the token belongs to another cluster.
 pub(crate) fn presented(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<Presented, Failure> {
     let presented = Presented {
         token: validate::fixed_bytes("token_id", &request.token_id)?,
@@ -195,7 +197,7 @@ pub(crate) fn presented(request: &crate::proto::raft::AdmitRequest, cluster_id: 
         }
     }
     if cluster_id.is_empty() || request.cluster_id != cluster_id {
-        let message = format!("the token is of cluster {}, this node of cluster {cluster_id:?}", request.cluster_id);
+        let message = format!("the token is for cluster {}, but this node is in cluster {cluster_id:?}", request.cluster_id);
         return Err(Failure::new(Reason::OtherCluster, message));
     }
     Ok(presented)

@@ -1,8 +1,8 @@
-//! Lists whose pages are all of one state of the ledger.
+//! Pagination in which all pages of a list come from one ledger state.
 //!
-//! The first page is a linearizable read; if there is another, the state that it read is kept here for those that follow. A page
-//! token names this node, the list, and where to go on. Kept states hold back old records and files of the store: they are few, and
-//! go when nobody asks for a while.
+//! The first page is a linearizable read. If more pages follow, its snapshot is retained for them.
+//! A page token names this node, the list and the position to continue from. Snapshots pin old
+//! records and files in the store, so their number is limited and idle ones expire.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,24 +20,24 @@ use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 
-/// One state of the ledger, and what the list is of.
+/// Snapshot and filter of one list.
 #[derive(Clone)]
 struct Kept {
     view: RocksView,
     mark: v1::ReadMark,
     filter: String,
     used_at: Instant,
-    /// Its last page was read: kept for a caller that did not get it.
+    /// The last page has been read. The list is retained in case the client did not receive it.
     is_read: bool,
 }
 
-/// Cheap to clone; every clone is the same.
+/// Lists that are being paged through. Clones are cheap and share their state.
 #[derive(Clone, Default)]
 pub struct Lists {
     kept: Arc<Mutex<BTreeMap<Uuid, Kept>>>,
 }
 
-/// Where a list goes on.
+/// Position from which a list continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Token {
     node_id: u64,
@@ -46,7 +46,7 @@ struct Token {
 }
 
 impl Token {
-    /// None if `text` is no token.
+    /// Returns `None` if `text` is not a token.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.splitn(3, '.');
         let (node_id, list, from) = (parts.next()?, parts.next()?, parts.next()?);
@@ -59,25 +59,26 @@ impl Token {
 }
 
 impl Lists {
-    /// One page: what its state is good for, its records, and the token of the next page, empty after the last.
+    /// Reads one page. Returns its read mark, its records and the next page's token, which is empty
+    /// after the last page.
     pub(crate) async fn page<R: Send + 'static>(
         &self,
-        edge: &Edge<ClusterNode>,
+        handler: &Edge<ClusterNode>,
         token: &str,
         filter: String,
         within: Duration,
         read: impl FnOnce(&RocksView, &[u8]) -> Result<Page<R>, StorageError> + Send + 'static,
     ) -> Result<(v1::ReadMark, Vec<R>, String), Failure> {
-        let node_id = edge.node().status().node_id;
+        let node_id = handler.node().status().node_id;
         if token.is_empty() {
             let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
-            let (mark, (view, page)) = edge.read(Consistency::Linearizable, within, first).await?;
+            let (mark, (view, page)) = handler.read(Consistency::Linearizable, within, first).await?;
             let next = page.next.map(|from| self.keep(node_id, view, mark, filter, from)).transpose()?;
             return Ok((mark, page.records, next.unwrap_or_default()));
         }
         let (token, view, mark) = self.go_on(node_id, token, &filter)?;
         let from = token.from.clone();
-        let page = edge.look_up(Instant::now() + within, move || read(&view, &from)).await?;
+        let page = handler.look_up(Instant::now() + within, move || read(&view, &from)).await?;
         let next = match page.next {
             Some(from) => Token { from, ..token }.text(),
             None => {
@@ -94,32 +95,34 @@ impl Lists {
         self.kept.lock()
     }
 
-    /// The state that the list of `token` reads. `filter`: what this page asks for, as text.
+    /// Finds the snapshot of the list that `token` names. `filter` is this request's filter as
+    /// text.
     ///
     /// # Errors
-    /// `INVALID_FIELD`: no token, or one of another list. `LIST_EXPIRED`.
+    /// `INVALID_FIELD` if the token is malformed or belongs to another filter, or `LIST_EXPIRED`.
     fn go_on(&self, node_id: u64, token: &str, filter: &str) -> Result<(Token, RocksView, v1::ReadMark), Failure> {
         let token = Token::parse(token).ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
         if token.node_id != node_id {
-            let message = format!("the list is kept by node {}: ask there, or begin again without a token", token.node_id);
+            let message =
+                format!("the list is on node {}: send the request there, or start again without a token", token.node_id);
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", token.node_id));
         }
         let mut kept = self.kept();
         let Some(list) = kept.get_mut(&token.list) else {
-            let message = "the list is not kept any more: begin again without a token";
+            let message = "the list has expired: start again without a token";
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", node_id));
         };
         if list.filter != filter {
-            return Err(Failure::invalid("page_token", "belongs to a list with another filter"));
+            return Err(Failure::invalid("page_token", "belongs to a list with a different filter"));
         }
         list.used_at = Instant::now();
         Ok((token, list.view.clone(), list.mark))
     }
 
-    /// Keeps the state of a first page for the next ones; returns the token of the second.
+    /// Retains the first page's snapshot for later pages, and returns the second page's token.
     ///
     /// # Errors
-    /// `OVERLOADED`: as many lists are kept as may be.
+    /// `OVERLOADED` if the maximum number of lists is already open.
     fn keep(
         &self,
         node_id: u64,
@@ -155,18 +158,18 @@ impl Lists {
     }
 }
 
-/// Room for one more list: one that was read to its end has to go, or else the one that has been idle for longest, if nobody seems to
-/// come back to it.
+/// Frees capacity for one more list. Evicts a fully read list if there is one, or else the least
+/// recently used list if it has been idle long enough to look abandoned.
 ///
 /// # Errors
-/// `OVERLOADED`: all of them are being read.
+/// `OVERLOADED` if all lists are in use.
 fn make_room(kept: &mut BTreeMap<Uuid, Kept>) -> Result<(), Failure> {
     if kept.len() < limits::LISTS_KEPT_MAX {
         return Ok(());
     }
-    let (id, idlest) = kept.iter().min_by_key(|(_, list)| (!list.is_read, list.used_at)).expect("there are some");
+    let (id, idlest) = kept.iter().min_by_key(|(_, list)| (!list.is_read, list.used_at)).expect("the map is full");
     if !idlest.is_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
-        let message = format!("{} lists are being read already", limits::LISTS_KEPT_MAX);
+        let message = format!("{} lists are already being read", limits::LISTS_KEPT_MAX);
         return Err(Failure::new(Reason::Overloaded, message));
     }
     let id = *id;
@@ -179,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_read_as_it_was_written_and_nothing_else_is_one() {
+    fn token_round_trips_and_rejects_other_text() {
         let token = Token { node_id: 3, list: Uuid::from_u128(7), from: vec![3, 0, 255] };
         assert_eq!(Token::parse(&token.text()), Some(token.clone()));
         for text in ["", "3", "3.x.00", &token.text()[1..], &format!("{}0", token.text()), "é.é.é", "7.12"] {

@@ -1,4 +1,4 @@
-//! What a node knows of itself and of the cluster, in the terms of the operators' API.
+//! Status of a node and its view of the cluster, as admin API messages.
 
 use std::time::Instant;
 
@@ -12,15 +12,16 @@ use crate::transport::handler::Edge;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
-/// At once, also without a leader.
-pub(crate) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, started: Instant) -> admin::GetStatusResponse {
-    // What follows (purged, snapshot, applied, committed, last) is looked at in its order, so that none is ahead of the next.
-    let earlier = edge.node().status();
-    // Index, digest and totals of one state.
+/// Returns the status immediately, even without a leader.
+pub(crate) async fn status(handler: &Edge<ClusterNode>, identity: &NodeIdentity, started: Instant) -> admin::GetStatusResponse {
+    // Sample purged, snapshot, applied, committed and last index in that order, so that none
+    // appears to be ahead of the next.
+    let earlier = handler.node().status();
+    // Index, digest and totals must come from the same state.
     let of_one_state = |view: &RocksView| Ok((view.meta().clone(), view.totals()?));
-    let state = edge.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
-    let status = edge.node().status();
-    // Without a readable state the rest is still worth knowing.
+    let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
+    let status = handler.node().status();
+    // The other fields are useful even if the state cannot be read.
     let (applied, digest, audit_head, totals) = match state {
         Ok((_, (meta, totals))) => (meta.applied, meta.digest, meta.audit_head.to_string(), Some(wire::totals(&totals))),
         Err(_) => (status.applied, status.digest, String::new(), None),
@@ -52,8 +53,8 @@ pub(crate) async fn status(edge: &Edge<ClusterNode>, identity: &NodeIdentity, st
         disk_low: status.disk_low,
         refuses_new_orders: status.refuses_new_orders,
         ledger_differs: status.ledger_differs().is_some(),
-        other_serial_key: !edge.series_of_other_keys().is_empty(),
-        installed_snapshot_index: edge.node().metrics().installed_snapshot_index.get(),
+        other_serial_key: !handler.series_of_other_keys().is_empty(),
+        installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
     }
 }
 
@@ -77,7 +78,7 @@ pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
         peer_address: member.peer_address.clone(),
         voter: member.voter,
         matched_index: member.matched.unwrap_or(0),
-        // Only the leader knows.
+        // Only the leader knows the lag.
         lag_entries: if status.leads() { lag(member) } else { 0 },
         heard: member.heard.unwrap_or(false),
         disk_low: member.disk_low.unwrap_or(false),

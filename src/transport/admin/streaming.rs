@@ -1,8 +1,9 @@
-//! Answers that take as long as the ledger or the log is large, and as their caller takes to read them: scans, exports, and
-//! events for those who watch; and what a node tells of itself.
+//! Limits on long-running response streams: scans, exports, watches and debug bundles.
 //!
-//! Each holds memory or a snapshot of the store, and a scan a thread that other blocking work needs too. So few run at once, and
-//! one whose caller has stopped reading is given up: it ends with an error, never as if it were complete.
+//! A stream's duration depends on the size of the ledger or log and on how fast its client reads.
+//! Each holds memory or a store snapshot, and a scan also holds a thread that other blocking work
+//! needs. So few run concurrently, and a stream whose client stops reading is aborted. An aborted
+//! stream ends with an error, so it never looks complete.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,74 +21,78 @@ use crate::limits;
 use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 
+/// Concurrency limit for one kind of stream.
 pub(crate) struct LongAnswers {
-    /// For people.
+    /// Name of the kind, for error messages.
     what: &'static str,
-    places: Arc<Semaphore>,
-    places_max: usize,
-    /// How long one record may wait for the caller.
+    permits: Arc<Semaphore>,
+    streams_max: usize,
+    /// How long one record may wait for the client to read it.
     read_within: Duration,
-    /// True: the port closes, and no answer goes on.
+    /// Becomes true when the port closes, which ends the streams.
     stop: watch::Receiver<bool>,
 }
 
 impl LongAnswers {
-    /// Scans and exports.
+    /// Limit for scans and exports.
     pub(crate) fn whole(stop: watch::Receiver<bool>) -> Self {
         Self::new("scans and exports", limits::LONG_ANSWERS_MAX, stop)
     }
 
-    /// Those who watch.
+    /// Limit for watches.
     pub(crate) fn watches(stop: watch::Receiver<bool>) -> Self {
         Self::new("watches", limits::WATCHES_MAX, stop)
     }
 
-    /// What a node tells of itself.
+    /// Limit for debug bundles.
     pub(crate) fn debug_bundles(stop: watch::Receiver<bool>) -> Self {
         Self::new("debug bundles", limits::DEBUG_BUNDLES_MAX, stop)
     }
 
-    fn new(what: &'static str, places_max: usize, stop: watch::Receiver<bool>) -> Self {
-        let places = Arc::new(Semaphore::new(places_max));
-        Self { what, places, places_max, read_within: limits::LONG_ANSWER_READ_WITHIN, stop }
+    fn new(what: &'static str, streams_max: usize, stop: watch::Receiver<bool>) -> Self {
+        let permits = Arc::new(Semaphore::new(streams_max));
+        Self { what, permits, streams_max, read_within: limits::LONG_ANSWER_READ_WITHIN, stop }
     }
 
     /// # Errors
-    /// `OVERLOADED`: as many as may run are running.
+    /// `OVERLOADED` if the maximum number of streams is already running.
     pub(crate) fn begin(&self) -> Result<LongAnswer, Failure> {
-        let place =
-            self.places.clone().try_acquire_owned().map_err(|_| {
-                Failure::new(Reason::Overloaded, format!("{} {} are running already", self.places_max, self.what))
+        let permit =
+            self.permits.clone().try_acquire_owned().map_err(|_| {
+                Failure::new(Reason::Overloaded, format!("{} {} are already running", self.streams_max, self.what))
             })?;
-        Ok(LongAnswer { place, read_within: self.read_within, stop: self.stop.clone() })
+        Ok(LongAnswer { permit, read_within: self.read_within, stop: self.stop.clone() })
     }
 }
 
-/// One that may run; its place is free again when it has ended.
+/// Permit to run one stream. It is released when the stream ends.
 pub(crate) struct LongAnswer {
-    place: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
     read_within: Duration,
     stop: watch::Receiver<bool>,
 }
 
 impl LongAnswer {
-    /// What `produce` gives to the reader, at most `ahead` ahead of it, on a blocking thread of its own.
+    /// Runs `produce` on its own blocking thread and streams its records, buffering at most `ahead`
+    /// of them.
     pub(crate) fn of_blocking<T: Send + 'static>(
         self,
         ahead: usize,
         produce: impl FnOnce(&Reader<T>) -> Result<(), Status> + Send + 'static,
     ) -> BoxStream<'static, Result<T, Status>> {
-        let (reader, records) = self.channel(ahead);
+        let (sender, records) = self.channel(ahead);
         let produced = tokio::task::spawn_blocking(move || {
-            let _place = self.place;
-            produce(&reader)
+            let _permit = self.permit;
+            produce(&sender)
         });
         read(records, produced)
     }
 
-    /// The same answers, which begin with log index `from`, at most `ahead` of them read ahead of the caller, and held to its
-    /// pace. A caller that does not read on is told where to go on: at the `next_index` of the last answer that it is given, and
-    /// so with neither a gap nor a repetition.
+    /// Forwards a stream that starts at log index `from`, at the client's pace, buffering at most
+    /// `ahead` responses.
+    ///
+    /// If the client stops reading, the error carries the `next_index` of the last response that it
+    /// is sent. The client can resume there without a gap or a duplicate.
     pub(crate) fn of_stream<T: Send + 'static>(
         self,
         from: u64,
@@ -95,13 +100,13 @@ impl LongAnswer {
         ahead: usize,
         next_index: fn(&T) -> u64,
     ) -> BoxStream<'static, Result<T, Status>> {
-        let (reader, records) = self.channel(ahead);
+        let (sender, records) = self.channel(ahead);
         let produced = tokio::spawn(async move {
-            let _place = self.place;
-            // Who hangs up is noticed also while there is nothing to tell.
-            let (stop, mut next) = (reader.stop.clone(), from);
+            let _permit = self.permit;
+            // Detect a disconnect even while there is nothing to send.
+            let (stop, mut next) = (sender.stop.clone(), from);
             while let Some(answer) = tokio::select! {
-                () = reader.records.closed() => return Err(hung_up()),
+                () = sender.records.closed() => return Err(hung_up()),
                 answer = answers.next() => answer,
             } {
                 let answer = answer?;
@@ -111,10 +116,10 @@ impl LongAnswer {
                 }
                 let given = tokio::select! {
                     biased;
-                    given = reader.give(answer) => given,
+                    given = sender.give(answer) => given,
                     () = stopped(stop.clone()) => return Err(draining(next)),
                 };
-                given.map_err(|unread| reader.refusal(&unread, Some(next)))?;
+                given.map_err(|unread| sender.refusal(&unread, Some(next)))?;
                 next = behind;
             }
             Ok(())
@@ -128,7 +133,7 @@ impl LongAnswer {
     }
 }
 
-/// The caller, as whoever produces its answer sees it.
+/// The producer's end of a response stream.
 pub(crate) struct Reader<T> {
     records: mpsc::Sender<T>,
     read_within: Duration,
@@ -137,15 +142,15 @@ pub(crate) struct Reader<T> {
 
 impl<T> Reader<T> {
     /// # Errors
-    /// The caller has hung up, or stopped reading.
+    /// The client has disconnected or stopped reading.
     async fn give(&self, record: T) -> Result<(), SendTimeoutError<T>> {
         self.records.send_timeout(record, self.read_within).await
     }
 
-    /// `next_index`: of an answer that can be gone on with.
+    /// Builds the status for a failed send. `next_index` is set if the stream can be resumed.
     fn refusal(&self, unread: &SendTimeoutError<T>, next_index: Option<u64>) -> Status {
         let SendTimeoutError::Timeout(_) = unread else { return hung_up() };
-        let message = format!("nothing of the answer was read for {}", humantime::format_duration(self.read_within));
+        let message = format!("the client read nothing from the stream for {}", humantime::format_duration(self.read_within));
         let failure = Failure::new(Reason::Overloaded, message);
         match next_index {
             Some(next_index) => failure.with("next_index", next_index).status(),
@@ -153,10 +158,10 @@ impl<T> Reader<T> {
         }
     }
 
-    /// On a thread that may block, of the runtime.
+    /// Sends a record from one of the runtime's blocking threads.
     ///
     /// # Errors
-    /// The caller has hung up, or stopped reading.
+    /// The client has disconnected or stopped reading.
     pub(crate) fn give_blocking(&self, record: T) -> Result<(), Status> {
         match self.records.try_send(record) {
             Ok(()) => Ok(()),
@@ -169,15 +174,15 @@ impl<T> Reader<T> {
 }
 
 fn draining(next_index: u64) -> Status {
-    Failure::new(Reason::Draining, "the node is stopping: go on at another").with("next_index", next_index).status()
+    Failure::new(Reason::Draining, "the node is stopping: resume on another node").with("next_index", next_index).status()
 }
 
-/// Nobody is left to read it.
+/// Status for a disconnected client, which will never see it.
 fn hung_up() -> Status {
-    Status::cancelled("the caller has hung up")
+    Status::cancelled("the client has disconnected")
 }
 
-/// The records, then the error that ended them, if one did.
+/// Yields the records, and then the producer's error if there was one.
 fn read<T: Send + 'static>(
     records: mpsc::Receiver<T>,
     produced: JoinHandle<Result<(), Status>>,
@@ -205,8 +210,8 @@ mod tests {
 
     fn endless(answer: LongAnswer, is_blocking: bool) -> BoxStream<'static, Result<u64, Status>> {
         if is_blocking {
-            return answer.of_blocking(limits::LONG_ANSWER_RECORDS_AHEAD, |reader| {
-                (0..).try_for_each(|record| reader.give_blocking(record))
+            return answer.of_blocking(limits::LONG_ANSWER_RECORDS_AHEAD, |sender| {
+                (0..).try_for_each(|record| sender.give_blocking(record))
             });
         }
         answer.of_stream(0, stream::iter((0..).map(Ok)), limits::LONG_ANSWER_RECORDS_AHEAD, |record| record + 1)
@@ -222,7 +227,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_stops_reading_holds_no_place_and_is_told_that_the_answer_is_not_complete() {
+    async fn stalled_reader_releases_permit_and_gets_an_error() {
         for is_blocking in [true, false] {
             let answers = one_at_a_time();
             let unread = endless(answers.begin().unwrap(), is_blocking);
@@ -230,7 +235,7 @@ mod tests {
             let mut read: Vec<_> = unread.collect().await;
             let end = read.pop().unwrap().unwrap_err();
             assert_eq!(end.code(), Code::ResourceExhausted);
-            // A stream of log entries says where to go on.
+            // A stream of log entries reports where to resume.
             let next = end.get_details_error_info().unwrap().metadata.get("next_index").cloned();
             let behind = limits::LONG_ANSWER_RECORDS_AHEAD.to_string();
             assert_eq!(next, (!is_blocking).then_some(behind));
@@ -240,26 +245,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_that_its_caller_reads_goes_on_and_one_too_many_is_turned_away() {
+    async fn active_stream_continues_and_excess_stream_is_rejected() {
         for is_blocking in [true, false] {
             let answers = LongAnswers { read_within: Duration::from_secs(60), ..one_at_a_time() };
             let mut read = endless(answers.begin().unwrap(), is_blocking);
             for record in 0..10 * limits::LONG_ANSWER_RECORDS_AHEAD as u64 {
                 assert_eq!(read.next().await.unwrap().unwrap(), record);
             }
-            let Err(turned_away) = answers.begin() else { panic!("there is one place") };
-            assert_eq!(turned_away.reason, Reason::Overloaded);
+            let Err(rejected) = answers.begin() else { panic!("the limit is one stream") };
+            assert_eq!(rejected.reason, Reason::Overloaded);
             drop(read);
             free(&answers).await;
         }
     }
 
     #[tokio::test]
-    async fn a_stop_ends_one_that_nobody_reads_and_one_that_is_read_and_says_where_to_go_on() {
+    async fn shutdown_ends_streams_with_the_resume_index() {
         for reads in [false, true] {
             let (stopping, stop) = watch::channel(false);
             let answers = LongAnswers { read_within: Duration::from_secs(60), ..LongAnswers::new("answers", 1, stop) };
-            // Each tells of ten log indexes: where to go on is behind what was given, not where the next one would begin.
+            // Each record covers ten log indexes. The resume index follows the last record that was
+            // sent, and is not the index of the next record.
             let next_index = |record: &u64| 10 * (record + 1);
             let ahead = limits::LONG_ANSWER_RECORDS_AHEAD;
             let mut answer = answers.begin().unwrap().of_stream(0, stream::iter((0..).map(Ok)), ahead, next_index);
@@ -282,14 +288,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_that_ends_early_says_so() {
-        let panics = one_at_a_time().begin().unwrap().of_blocking(1, |reader| {
-            reader.give_blocking(1)?;
-            panic!("as the test wants")
+    async fn producer_panic_ends_stream_with_an_error() {
+        let panics = one_at_a_time().begin().unwrap().of_blocking(1, |sender| {
+            sender.give_blocking(1)?;
+            panic!("intentional test panic")
         });
         let read: Vec<Result<u64, Status>> = panics.collect().await;
         assert!(read[0].is_ok() && read[1].is_err(), "{read:?}");
-        let whole = one_at_a_time().begin().unwrap().of_blocking(1, |reader| reader.give_blocking(1));
+        let whole = one_at_a_time().begin().unwrap().of_blocking(1, |sender| sender.give_blocking(1));
         assert_eq!(whole.map(Result::unwrap).collect::<Vec<u64>>().await, [1]);
     }
 }

@@ -1,7 +1,7 @@
-//! `stampede.admin.v1.SupportService`: for those who look into a running node, on the operators' port.
+//! `stampede.admin.v1.SupportService`: diagnostics of a running node, on the admin port.
 //!
-//! What is asked for is not the ledger's and not consensus': whoever runs the node has it ([`LooksInside`]). Here it is asked for
-//! within limits, and put on the wire.
+//! The data belongs neither to the ledger nor to consensus. The process that runs the node supplies
+//! it through [`LooksInside`]. This module applies limits and puts it on the wire.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,24 +18,25 @@ use crate::transport::errors::{Failure, Reason};
 use crate::transport::metrics::CallMetrics;
 use crate::transport::wire::validate;
 
-/// Who runs the node, as its operators ask it. Each answer is of now.
+/// Diagnostics supplied by the process that runs the node. Every method reports the current state.
 pub trait LooksInside: Send + Sync + 'static {
     fn log_level(&self) -> admin::LogLevel;
 
-    /// In a runtime. An empty filter is the configured one, for which no time is asked.
+    /// Sets the log filter for the duration `within`. An empty filter restores the configured one
+    /// and needs no duration. Must be called inside a runtime.
     ///
     /// # Errors
-    /// The filter is none: what is wrong with it.
+    /// Describes why the filter is invalid.
     fn set_log_level(&self, filter: &str, within: Duration) -> Result<(), String>;
 
-    /// The page of the metrics port. Blocks.
+    /// Renders the page that the metrics port serves. Blocks.
     ///
     /// # Errors
     /// The ledger could not be read.
     fn metrics_page(&self) -> Result<String, String>;
 
-    /// Names and contents, each no longer than [`limits::DEBUG_FILE_BYTES_MAX`], with what may not be shown replaced. Blocks, and
-    /// waits `metrics_apart` between two pages of metrics.
+    /// Returns file names and contents, each at most [`limits::DEBUG_FILE_BYTES_MAX`] long, with
+    /// sensitive values redacted. Blocks, and waits `metrics_apart` between two metrics samples.
     fn debug_files(&self, redacted: bool, metrics_apart: Duration) -> Vec<(String, Vec<u8>)>;
 }
 
@@ -111,15 +112,15 @@ impl SupportService for Support {
             }
         };
         let node = self.node.clone();
-        let parts = answer.of_blocking(limits::DEBUG_CHUNKS_AHEAD, move |reader| {
+        let parts = answer.of_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {
             let files = node.debug_files(!request.unredacted, apart);
             files.into_iter().try_for_each(|(name, content)| {
-                // An empty file has one part too.
+                // An empty file is still sent as one part.
                 let parts = content.chunks(limits::DEBUG_CHUNK_BYTES).map(<[u8]>::to_vec);
                 let parts = if content.is_empty() { vec![Vec::new()] } else { parts.collect() };
                 let mut parts = parts.into_iter();
                 parts.try_for_each(|content| {
-                    reader.give_blocking(admin::CollectDebugFilesResponse { name: name.clone(), content })
+                    sender.give_blocking(admin::CollectDebugFilesResponse { name: name.clone(), content })
                 })
             })
         });

@@ -1,17 +1,19 @@
-//! How many new orders may be under way at once: as many as this node answers in time.
+//! Adaptive concurrency limit for new orders: as many in flight as this node can serve in time.
 //!
-//! By Little's law each one beyond those only makes all wait longer, their payments too, which share log entries with them. No fixed
-//! number fits every machine, so it follows the answers: one that is quicker than the target raises it, a slower one lowers it, each by
-//! half an order at most. Those who waited through an election thus halve it at worst, and as many quick answers take that back.
+//! By Little's law, each order beyond that only adds latency for all of them, and for their
+//! payments, which share log entries with them. No fixed number suits every machine, so the limit
+//! follows latency. A response faster than the target raises it and a slower one lowers it, each by
+//! at most half an order. Orders that waited through an election therefore halve the limit at
+//! worst, and the same number of fast responses restores it.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 use crate::limits;
 
-/// Of one order, in which the limit is counted.
+/// Fixed-point scale of the limit: units per order.
 const PARTS: usize = 256;
-/// The most by which one answer moves it, in those.
+/// Largest change that one response makes, in those units.
 const STEP: usize = PARTS / 2;
 
 pub(crate) struct OrderLimit(AtomicUsize);
@@ -27,8 +29,11 @@ impl OrderLimit {
         self.0.load(Relaxed) / PARTS
     }
 
-    /// An order has had its answer, or was given up. One that takes half of its caller's `deadline` is slow, too: else all would wait
-    /// for just too long. One that was not served shows no room, however soon it ended.
+    /// Records an order that completed or was abandoned.
+    ///
+    /// An order that takes half of its client's `deadline` also counts as slow. Otherwise all
+    /// orders could settle at waiting just too long. An order that was not served is no evidence of
+    /// spare capacity, however quickly it ended.
     pub(crate) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
         let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
@@ -42,25 +47,25 @@ impl OrderLimit {
 mod tests {
     use super::*;
 
-    const PATIENT: Duration = Duration::from_secs(5);
+    const LONG_DEADLINE: Duration = Duration::from_secs(5);
 
-    /// Where it is after a rush at a node that takes so long for each order.
+    /// Returns the limit after a sustained surge on a node that needs `each_us` per order.
     fn settled(limit: &OrderLimit, each_us: u64, deadline: Duration) -> usize {
         for _ in 0..100 {
-            let let_in = limit.get();
-            (0..let_in).for_each(|_| limit.ended(Duration::from_micros(each_us * let_in as u64), deadline, true));
+            let admitted = limit.get();
+            (0..admitted).for_each(|_| limit.ended(Duration::from_micros(each_us * admitted as u64), deadline, true));
         }
         limit.get()
     }
 
     #[test]
-    fn it_settles_at_what_is_answered_in_time_and_follows_a_node_that_changes() {
+    fn converges_on_latency_target_and_tracks_changes() {
         let limit = OrderLimit::default();
         for (each_us, deadline, expected) in [
-            (1_000, PATIENT, 400),
-            (100_000, PATIENT, limits::NEW_ORDER_CALLS_MIN),
-            (2_000, PATIENT, 200),
-            (100, PATIENT, limits::NEW_ORDER_CALLS_MAX),
+            (1_000, LONG_DEADLINE, 400),
+            (100_000, LONG_DEADLINE, limits::NEW_ORDER_CALLS_MIN),
+            (2_000, LONG_DEADLINE, 200),
+            (100, LONG_DEADLINE, limits::NEW_ORDER_CALLS_MAX),
             (1_000, Duration::from_millis(200), 100),
         ] {
             assert!(settled(&limit, each_us, deadline).abs_diff(expected) <= 2, "{each_us} µs: {}", limit.get());
@@ -68,19 +73,19 @@ mod tests {
     }
 
     #[test]
-    fn calls_that_fail_at_once_move_it_neither_way_whatever_their_deadline() {
+    fn fast_failures_leave_limit_unchanged() {
         let limit = OrderLimit::default();
-        let before = settled(&limit, 2_000, PATIENT);
-        for deadline in [Duration::ZERO, PATIENT] {
+        let before = settled(&limit, 2_000, LONG_DEADLINE);
+        for deadline in [Duration::ZERO, LONG_DEADLINE] {
             (0..1_000).for_each(|_| limit.ended(Duration::from_millis(1), deadline, false));
             assert_eq!(limit.get(), before);
         }
     }
 
     #[test]
-    fn one_pause_that_all_have_waited_for_halves_it_at_worst() {
+    fn one_stall_at_most_halves_limit() {
         let limit = OrderLimit::default();
-        (0..limit.get()).for_each(|_| limit.ended(PATIENT, PATIENT, false));
+        (0..limit.get()).for_each(|_| limit.ended(LONG_DEADLINE, LONG_DEADLINE, false));
         assert_eq!(limit.get(), limits::NEW_ORDER_CALLS_MAX / 2);
     }
 }

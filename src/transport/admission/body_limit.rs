@@ -1,5 +1,7 @@
-//! How much a call's body may bring, and how long it may take to come. What has not come whole lies in memory until it has: a
-//! caller who keeps the last byte back keeps the rest here.
+//! Size limit and timeout for request bodies.
+//!
+//! An incomplete body stays in memory, so without them a client that withholds the last byte would
+//! pin all the others.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -15,10 +17,10 @@ use tonic::codegen::Bytes;
 
 use crate::transport::errors::{Failure, Reason};
 
-/// gRPC's prefix of a message: compressed or not, and its length.
+/// Length of the gRPC message prefix: a compression flag and the message length.
 const PREFIX_BYTES: usize = 5;
 
-/// Reads what has come of a body that nobody wants. `true`: that was all of it.
+/// Discards the part of an unwanted body that has already arrived. Returns whether that was all.
 pub(crate) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
     loop {
         match body.frame().now_or_never() {
@@ -29,7 +31,7 @@ pub(crate) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
     }
 }
 
-/// `G` is kept as long as the body.
+/// Request body with optional limits. The guard `G` lives as long as the body.
 pub(crate) struct Bounded<G> {
     inner: Body,
     bounds: Option<Bounds>,
@@ -40,19 +42,19 @@ struct Bounds {
     bytes_max: usize,
     bytes: usize,
     within: Duration,
-    /// From when something was waited for.
+    /// Timeout, started the first time that the body has to be waited for.
     late: Option<Pin<Box<Sleep>>>,
 }
 
 impl Bounded<()> {
-    /// One message of `bytes_max`, whole `within` this time.
+    /// Limits a unary call to one message of `bytes_max` that must arrive `within` the timeout.
     pub(crate) fn of_call(inner: Body, bytes_max: usize, within: Duration) -> Self {
         Self { inner, bounds: Some(Bounds { bytes_max, bytes: 0, within, late: None }), _guard: () }
     }
 }
 
 impl<G: Send + Unpin + 'static> Bounded<G> {
-    /// Each of its messages is bounded where it is read.
+    /// Wraps a stream without limits. Each of its messages is limited where it is read.
     pub(crate) fn of_stream(inner: Body, guard: G) -> Self {
         Self { inner, bounds: None, _guard: guard }
     }
@@ -75,9 +77,9 @@ impl Bounds {
     fn poll_late(&mut self, context: &mut Context<'_>) -> Poll<Status> {
         let within = self.within;
         let late = self.late.get_or_insert_with(|| Box::pin(sleep(within)));
-        late.as_mut()
-            .poll(context)
-            .map(|()| Failure::new(Reason::NotInTime, format!("the request did not come whole within {within:?}")).status())
+        late.as_mut().poll(context).map(|()| {
+            Failure::new(Reason::NotInTime, format!("the request was not received in full within {within:?}")).status()
+        })
     }
 }
 
@@ -122,7 +124,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_ends_where_its_limit_is_passed() {
+    async fn oversized_body_is_rejected() {
         let whole = Bounded::of_call(Body::new(StreamBody::new(sent(&[b"pre", b"fixabc"]))), 4, LONG);
         assert_eq!(whole.collect().await.unwrap().to_bytes().len(), PREFIX_BYTES + 4);
         let too_long = Bounded::of_call(Body::new(StreamBody::new(sent(&[b"pre", b"fixabcd"]))), 4, LONG);
@@ -130,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_of_which_the_rest_does_not_come_is_not_waited_for() {
+    async fn incomplete_body_times_out() {
         let begun = sent(&[b"pre"]).chain(stream::pending());
         let late = Bounded::of_call(Body::new(StreamBody::new(begun)), 4, Duration::from_millis(10));
         assert_eq!(late.collect().await.unwrap_err().code(), Code::DeadlineExceeded);

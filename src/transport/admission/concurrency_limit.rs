@@ -1,9 +1,11 @@
-//! How many calls are under way, by kind, and whether there is room for one more.
+//! Concurrency limits on the calls in flight, by kind of call.
 //!
-//! The bounds of all calls together are nested (`gate`). No new order comes in while a gateway's notice is turned away, or a batch, in
-//! which there may be payments: neither by a call of its own nor on a stream that is open already. So batches are bounded by the bytes
-//! that have come of them, and not by their number: many small ones, or slow ones, would keep out everybody's orders. Streams are
-//! bounded as connections are: one too many is not opened, and that holds up nothing else.
+//! The limits on the total are nested by priority (see `load_shed`). While webhook notifications or
+//! batches, which may contain payments, are being shed, no new order is admitted, whether as a
+//! unary call or on a stream that is already open. Batches are therefore limited by the bytes
+//! received and not by their number: otherwise many small or slow batches would block every
+//! client's orders. Streams are limited like connections: an excess stream is not opened, and
+//! nothing else is affected.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,7 +15,7 @@ use crate::consensus::admission::Class;
 use crate::limits;
 use crate::transport::admission::adaptive_limit::OrderLimit;
 
-/// Calls that are turned away together, last first.
+/// Group of calls that share a limit, roughly from last shed to first shed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Confirmation,
@@ -22,7 +24,7 @@ pub(crate) enum Kind {
     NewOrder,
     Batch,
     Stream,
-    /// A payment gateway's, over HTTP: turned away as late as a confirmation.
+    /// A payment gateway's webhook notification. It has the priority of a confirmation.
     Notice,
 }
 
@@ -32,7 +34,7 @@ impl Kind {
     pub(crate) const ALL: [Self; KINDS] =
         [Self::Confirmation, Self::Stamping, Self::Read, Self::NewOrder, Self::Batch, Self::Stream, Self::Notice];
 
-    /// Of the rest of a call's path.
+    /// Classifies a call by the method name in its path.
     pub(crate) fn of(method: &str) -> Self {
         match method {
             "RecordPayment" => Self::Confirmation,
@@ -44,7 +46,8 @@ impl Kind {
         }
     }
 
-    /// That it is counted as when it is turned away. Reads have none; what a stream would have brought is not known.
+    /// Returns the priority class under which a shed call is counted. Reads have none. A stream
+    /// counts as a batch because its contents are unknown.
     pub(crate) fn class(self) -> Option<Class> {
         match self {
             Self::Confirmation | Self::Notice => Some(Class::Confirmation),
@@ -55,91 +58,80 @@ impl Kind {
         }
     }
 
-    /// Why one more is turned away where `own_max` of the kind may be under way.
+    /// Returns the production limits for this kind.
+    fn bounds(self) -> Bounds {
+        let (all_max, own_max) = match self {
+            Self::Confirmation => (limits::CALLS_MAX, limits::CALLS_MAX),
+            Self::Stamping => (limits::CALLS_STAMPING_MAX, limits::CALLS_MAX),
+            Self::Read => (limits::CALLS_READ_MAX, limits::CALLS_MAX),
+            Self::NewOrder => (limits::CALLS_NEW_ORDER_MAX, limits::NEW_ORDER_CALLS_MAX),
+            Self::Batch => (limits::CALLS_NEW_ORDER_MAX, limits::CALLS_MAX),
+            Self::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
+            Self::Notice => (limits::CALLS_MAX, limits::WEBHOOK_NOTICES_MAX),
+        };
+        Bounds { all_max, own_max }
+    }
+
+    /// Returns the error message for a shed call. `own_max` is the limit for this kind.
     fn refusal(self, own_max: usize) -> String {
-        match self {
-            Self::Confirmation | Self::Stamping | Self::Read => "too many calls are under way already".to_owned(),
-            Self::NewOrder => {
-                format!("as many new orders are under way as are answered in time ({own_max} at most), or too many other calls")
-            }
-            Self::Batch => {
-                format!("batches of {} bytes are under way already, or as many calls as may be", limits::BATCHES_BYTES_HIGH)
-            }
-            Self::Stream => format!("{own_max} streams are open already, or as many calls under way as may be beside them"),
-            Self::Notice => format!("{own_max} notices are under way already, or as many other calls as may be beside them"),
-        }
+        let own_limit = match self {
+            Self::Confirmation | Self::Stamping | Self::Read => return "too many calls are in flight".to_owned(),
+            Self::NewOrder => format!("the adaptive limit on new orders in flight (at most {own_max}) is reached"),
+            Self::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
+            Self::Stream => format!("{own_max} streams are already open"),
+            Self::Notice => format!("{own_max} webhook notifications are in flight"),
+        };
+        format!("{own_limit}, or too many calls are in flight in total")
     }
 }
 
-/// Calls under way, by [`Kind`], from which on one more is turned away.
+/// Numbers of calls in flight at which the next call of a [`Kind`] is shed.
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Bounds {
-    /// Of all kinds together.
-    pub(crate) all_max: [usize; KINDS],
-    pub(crate) own_max: [usize; KINDS],
+    /// Limit on the calls of all kinds together.
+    pub(crate) all_max: usize,
+    /// Limit on the calls of this kind.
+    pub(crate) own_max: usize,
 }
 
-const BOUNDS: Bounds = {
-    use limits::{CALLS_MAX, CALLS_NEW_ORDER_MAX, CALLS_READ_MAX, CALLS_STAMPING_MAX};
-    Bounds {
-        all_max: [
-            CALLS_MAX,
-            CALLS_STAMPING_MAX,
-            CALLS_READ_MAX,
-            CALLS_NEW_ORDER_MAX,
-            CALLS_NEW_ORDER_MAX,
-            CALLS_NEW_ORDER_MAX,
-            CALLS_MAX,
-        ],
-        own_max: [
-            CALLS_MAX,
-            CALLS_MAX,
-            CALLS_MAX,
-            limits::NEW_ORDER_CALLS_MAX,
-            CALLS_MAX,
-            limits::STREAM_CALLS_MAX,
-            limits::WEBHOOK_NOTICES_MAX,
-        ],
-    }
-};
-
-/// Of the clients' port and the webhook port together.
+/// Concurrency limiter shared by the client port and the webhook port.
 pub(crate) struct Room {
-    bounds: Bounds,
-    under_way: [AtomicUsize; KINDS],
-    all_under_way: AtomicUsize,
+    bounds: [Bounds; KINDS],
+    in_flight: [AtomicUsize; KINDS],
+    all_in_flight: AtomicUsize,
     batches_bytes: AtomicUsize,
     order_limit: OrderLimit,
 }
 
 impl Default for Room {
     fn default() -> Self {
-        Self::with(BOUNDS)
+        Self::with(Kind::bounds)
     }
 }
 
 impl Room {
-    pub(crate) fn with(bounds: Bounds) -> Self {
+    pub(crate) fn with(bounds: impl Fn(Kind) -> Bounds) -> Self {
         Self {
-            bounds,
-            under_way: Default::default(),
-            all_under_way: AtomicUsize::new(0),
+            bounds: Kind::ALL.map(bounds),
+            in_flight: Default::default(),
+            all_in_flight: AtomicUsize::new(0),
             batches_bytes: AtomicUsize::new(0),
             order_limit: OrderLimit::default(),
         }
     }
 
-    /// `None`: there is none.
+    /// Admits a call, or returns `None` if it must be shed.
     pub(crate) fn enter(self: &Arc<Self>, kind: Kind) -> Option<UnderWay> {
         let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
-        let all = self.all_under_way.fetch_add(1, Ordering::Relaxed);
-        let own = self.under_way[kind as usize].fetch_add(1, Ordering::Relaxed);
-        let under_way = UnderWay { room: self.clone(), kind, batch_bytes: 0, timed: None, was_served: false };
-        (!is_shed && self.is_within(kind, all, own)).then_some(under_way)
+        let all = self.all_in_flight.fetch_add(1, Ordering::Relaxed);
+        let own = self.in_flight[kind as usize].fetch_add(1, Ordering::Relaxed);
+        let permit = UnderWay { limiter: self.clone(), kind, batch_bytes: 0, timed: None, was_served: false };
+        (!is_shed && self.is_within(kind, all, own)).then_some(permit)
     }
 
-    /// One more of the kind would be let in now.
+    /// Returns whether a call of this kind would be admitted now.
     pub(crate) fn has_for(&self, kind: Kind) -> bool {
-        self.is_within(kind, self.all_under_way.load(Ordering::Relaxed), self.under_way[kind as usize].load(Ordering::Relaxed))
+        self.is_within(kind, self.all_in_flight.load(Ordering::Relaxed), self.in_flight[kind as usize].load(Ordering::Relaxed))
     }
 
     fn is_within(&self, kind: Kind, all: usize, own: usize) -> bool {
@@ -148,27 +140,30 @@ impl Room {
             Kind::Batch => self.batches_bytes.load(Ordering::Relaxed) < limits::BATCHES_BYTES_HIGH,
             _ => true,
         };
-        fits && all < self.bounds.all_max[kind as usize] && own < self.bounds.own_max[kind as usize]
+        let Bounds { all_max, own_max } = self.bounds[kind as usize];
+        fits && all < all_max && own < own_max
     }
 
-    /// Why one of the kind is turned away.
+    /// Returns the error message for a shed call of this kind.
     pub(crate) fn refusal(&self, kind: Kind) -> String {
-        kind.refusal(self.bounds.own_max[kind as usize])
+        kind.refusal(self.bounds[kind as usize].own_max)
     }
 }
 
-/// One call, until it is answered or its caller hangs up; of a stream, until its last batch is read.
+/// Permit for one call in flight. It is held until the call is answered or its client disconnects,
+/// or, for a stream, until the last batch has been read.
 pub(crate) struct UnderWay {
-    room: Arc<Room>,
+    limiter: Arc<Room>,
     kind: Kind,
     batch_bytes: usize,
-    /// Of a new order that was let in: when, and how long its caller waits.
+    /// For an admitted new order: when it was admitted, and its client's timeout.
     timed: Option<(Instant, Duration)>,
     was_served: bool,
 }
 
 impl UnderWay {
-    /// How long a new order takes from here decides how many are let in; also if its caller hangs up.
+    /// Starts timing a new order. Its latency feeds the adaptive limit, even if the client
+    /// disconnects.
     pub(crate) fn timed(mut self, deadline: Duration) -> Self {
         self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
         self
@@ -178,23 +173,23 @@ impl UnderWay {
         self.was_served = was_served;
     }
 
-    /// So much of a batch has come by now. False: there is no room for it.
+    /// Charges a batch for the `wire_bytes` received so far. Returns false if it no longer fits.
     pub(crate) fn has_grown_to(&mut self, wire_bytes: usize) -> bool {
-        // The shortest command has two bytes.
+        // Add the memory of the commands that these bytes could hold. The shortest takes two bytes.
         let takes = wire_bytes + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
         let bytes = takes - std::mem::replace(&mut self.batch_bytes, takes);
-        self.room.batches_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= limits::BATCHES_BYTES_MAX
+        self.limiter.batches_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= limits::BATCHES_BYTES_MAX
     }
 }
 
 impl Drop for UnderWay {
     fn drop(&mut self) {
-        self.room.under_way[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
-        self.room.all_under_way.fetch_sub(1, Ordering::Relaxed);
+        self.limiter.in_flight[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
+        self.limiter.all_in_flight.fetch_sub(1, Ordering::Relaxed);
         if let Some((came, deadline)) = self.timed {
-            self.room.order_limit.ended(came.elapsed(), deadline, self.was_served);
+            self.limiter.order_limit.ended(came.elapsed(), deadline, self.was_served);
         }
-        self.room.batches_bytes.fetch_sub(self.batch_bytes, Ordering::Relaxed);
+        self.limiter.batches_bytes.fetch_sub(self.batch_bytes, Ordering::Relaxed);
     }
 }
 
@@ -203,8 +198,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bounds_are_nested() {
-        assert!(BOUNDS.all_max[..4].is_sorted_by(|higher, lower| higher > lower));
-        assert!(BOUNDS.own_max[Kind::NewOrder as usize] < limits::CONNECTION_CALLS_MAX as usize, "room for payments beside");
+    fn limits_are_nested_by_priority() {
+        let all_max = [Kind::Confirmation, Kind::Stamping, Kind::Read, Kind::NewOrder].map(|kind| kind.bounds().all_max);
+        assert!(all_max.is_sorted_by(|higher, lower| higher > lower));
+        assert!(Kind::NewOrder.bounds().own_max < limits::CONNECTION_CALLS_MAX as usize, "leaves capacity for payments");
     }
 }

@@ -1,10 +1,12 @@
-//! The HTTP/2 connections of the clients' port.
+//! HTTP/2 server of the client port, tuned to make load shedding cheap.
 //!
-//! tonic's own server has a task for each call and a write for each answer. Of a call that is refused that is most of the work, and
-//! under three times the load two are refused for each that is served. So here they are answered in the same poll of their
-//! connection in which they were read, and what one poll has to say is written at its end, together. A connection that has
-//! brought too much then rests for a moment: many calls read at once cost a fraction of as many that are read one by one. (Polling in
-//! place of interrupts: Mogul and Ramakrishnan, *Eliminating receive livelock*, 1996.)
+//! tonic's own server spawns a task for each call and makes a write for each response. That is most
+//! of the cost of a shed call, and at three times capacity two calls are shed for each one served.
+//! So this server sends a rejection in the same poll of the connection that read the call, and
+//! corks the socket so that the output of one poll is written together at its end. A connection
+//! with shed calls then pauses briefly, because reading many calls at once costs a fraction of
+//! reading them one by one. This is polling in place of interrupts: Mogul and Ramakrishnan,
+//! *Eliminating receive livelock*, 1996.
 
 use std::convert::Infallible;
 use std::future::{poll_fn, ready};
@@ -30,39 +32,40 @@ use crate::limits;
 use crate::transport::connection::listener::Connection;
 use crate::transport::connection::send_buffer::Unread;
 
-/// `Err`: the call is refused, and these headers are all of its answer.
+/// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
 pub(crate) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
-/// Takes connections until `stopped`, then no new calls, and returns when those under way are answered.
+/// Accepts connections until `stopped`. Then accepts no new calls, and returns once the calls in
+/// flight have been answered.
 pub(crate) async fn serve(
     incoming: impl Stream<Item = Connection>,
-    answer: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static,
+    respond: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
-    let (under_way, unread) = (GracefulShutdown::new(), Arc::default());
+    let (in_flight, buffer) = (GracefulShutdown::new(), Arc::default());
     {
-        // Closed before the rest is waited for: whoever comes now is to learn that nobody is here.
+        // Close the listener before draining, so that new clients are refused immediately.
         let mut incoming = pin!(incoming.take_until(stopped));
         while let Some(connection) = incoming.next().await {
-            tokio::spawn(run(connection, answer.clone(), Unread::new(&unread), &under_way));
+            tokio::spawn(run(connection, respond.clone(), Unread::new(&buffer), &in_flight));
         }
     }
-    under_way.shutdown().await;
+    in_flight.shutdown().await;
 }
 
-/// One connection, until it is closed.
+/// Serves one connection until it closes.
 fn run<A>(
     connection: Connection,
-    answer: A,
-    unread: Arc<Unread>,
-    under_way: &GracefulShutdown,
+    respond: A,
+    buffer: Arc<Unread>,
+    in_flight: &GracefulShutdown,
 ) -> impl Future<Output = ()> + Send + use<A>
 where
     A: Fn(Request<Incoming>) -> Answer + Send + 'static,
 {
-    let pass = Arc::<Pass>::default();
-    let (calls, charged) = (pass.clone(), unread.clone());
-    let service = service_fn(move |request| match answer(request) {
+    let cycle = Arc::<Pass>::default();
+    let (calls, charged) = (cycle.clone(), buffer.clone());
+    let service = service_fn(move |request| match respond(request) {
         Ok(served) => {
             let charge = charged.call();
             Either::Left(served.map_ok(|response| response.map(|body| charge.until_read(body))))
@@ -73,13 +76,13 @@ where
             Either::Right(ready(Ok(without_body(headers))))
         }
     });
-    let io = TokioIo::new(Held { connection, pass: pass.clone() });
-    let served = Box::pin(under_way.watch(settings(AtOnce(pass.clone())).serve_connection(io, service)));
+    let io = TokioIo::new(Held { connection, cycle: cycle.clone() });
+    let served = Box::pin(in_flight.watch(settings(AtOnce(cycle.clone())).serve_connection(io, service)));
     async move {
         tokio::select! {
-            // What goes wrong with a connection, its other end knows.
-            _ = pass.until_closed(served) => {}
-            () = unread.too_much() => tracing::warn!(event = "answers_unread", "a client that does not read its answers was closed"),
+            // Connection errors are not logged: the client sees them.
+            _ = cycle.until_closed(served) => {}
+            () = buffer.evicted() => tracing::warn!(event = "answers_unread", "closed the connection of a client that does not read its responses"),
         }
     }
 }
@@ -93,7 +96,7 @@ pub(crate) fn without_body(headers: HeaderMap) -> Response<Body> {
 fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
     let mut http = http2::Builder::new(executor);
     http.timer(TokioTimer::new())
-        // No gRPC client reads it.
+        // No gRPC client reads the date header.
         .auto_date_header(false)
         .initial_stream_window_size(limits::PUBLIC_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(limits::PUBLIC_CONNECTION_WINDOW_BYTES)
@@ -105,21 +108,22 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
     http
 }
 
-/// One poll of a connection's task: what has come is read, and what there is to say is said.
+/// State of one poll of a connection's task, which reads all pending input and then writes all
+/// output.
 #[derive(Default)]
 struct Pass {
-    /// The call that came last, until it has its answer.
+    /// The latest call was rejected and its response has not been sent yet.
     is_refused: AtomicBool,
-    /// Any of its calls was, at once.
+    /// At least one call was rejected inline during this poll.
     has_refused: AtomicBool,
-    /// Nothing is written yet.
+    /// Writes are being deferred.
     holds: AtomicBool,
-    /// Something would have been.
+    /// At least one write was deferred.
     has_held: AtomicBool,
 }
 
 impl Pass {
-    /// One after the other, with a rest behind each that has refused.
+    /// Polls the connection until it closes, pausing after each poll that rejected a call.
     async fn until_closed<T>(&self, mut connection: impl Future<Output = T> + Unpin) -> T {
         loop {
             let closed = poll_fn(|context| match self.poll(|| connection.poll_unpin(context)) {
@@ -142,34 +146,35 @@ impl Pass {
     }
 }
 
-/// Answers who is refused; all others get a task each.
+/// Executor that sends rejections inline and spawns a task for every other call.
 #[derive(Clone)]
 struct AtOnce(Arc<Pass>);
 
 impl<F: Future<Output = ()> + Send + 'static> Executor<F> for AtOnce {
-    // hyper brings each call's answer here straight after the service was called; and connections that become something else, which
-    // nobody here asks for.
+    // hyper passes each call's response future here immediately after calling the service. Its only
+    // other use of the executor is for connection upgrades, which this server never accepts.
     fn execute(&self, answered: F) {
         if self.0.is_refused.swap(false, Ordering::Relaxed) {
-            answered.now_or_never().expect("an answer without a body waits for nothing");
+            answered.now_or_never().expect("a response without a body is ready immediately");
         } else {
             tokio::spawn(answered);
         }
     }
 }
 
-/// Writes at the end of a pass.
+/// Connection that defers writes until the end of a poll.
 struct Held {
     connection: Connection,
-    pass: Arc<Pass>,
+    cycle: Arc<Pass>,
 }
 
 impl Held {
-    /// Who is told so is polled again in the same pass: no waker is needed.
+    /// Returns whether a write must be deferred. No waker is needed, because the connection is
+    /// polled again in the same cycle.
     fn is_held(&self) -> bool {
-        let holds = self.pass.holds.load(Ordering::Relaxed);
+        let holds = self.cycle.holds.load(Ordering::Relaxed);
         if holds {
-            self.pass.has_held.store(true, Ordering::Relaxed);
+            self.cycle.has_held.store(true, Ordering::Relaxed);
         }
         holds
     }
@@ -227,41 +232,41 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_written_in_a_pass_goes_out_at_its_end() {
+    async fn corked_write_is_sent_at_end_of_poll() {
         let (connection, _other_end) = connection_and_its_other_end().await;
-        let pass = Arc::<Pass>::default();
-        let mut held = Held { connection, pass: pass.clone() };
+        let cycle = Arc::<Pass>::default();
+        let mut held = Held { connection, cycle: cycle.clone() };
         let mut polls = 0;
         let writes = poll_fn(|context| {
-            pass.poll(|| {
+            cycle.poll(|| {
                 polls += 1;
                 Pin::new(&mut held).poll_write(context, b"answer")
             })
         });
         assert_eq!(writes.await.unwrap(), b"answer".len());
-        assert_eq!(polls, 2, "once in vain, and again without being woken");
-        held.write_all(b"beside a pass nothing is held back").await.unwrap();
+        assert_eq!(polls, 2, "once corked, and again without a wake-up");
+        held.write_all(b"writes outside a poll are not deferred").await.unwrap();
     }
 
     #[tokio::test]
-    async fn a_connection_rests_after_a_pass_that_has_refused_and_is_then_polled_without_being_woken() {
-        let (pass, begun, mut polls) = (Pass::default(), tokio::time::Instant::now(), 0);
+    async fn connection_pauses_after_rejection_and_resumes_without_wake_up() {
+        let (cycle, begun, mut polls) = (Pass::default(), tokio::time::Instant::now(), 0);
         let connection = poll_fn(|_| {
             polls += 1;
-            pass.has_refused.store(true, Ordering::Relaxed);
+            cycle.has_refused.store(true, Ordering::Relaxed);
             if polls == 1 { Poll::Pending } else { Poll::Ready(begun.elapsed()) }
         });
-        assert!(pass.until_closed(connection).await >= limits::REFUSED_CONNECTION_RESTS);
+        assert!(cycle.until_closed(connection).await >= limits::REFUSED_CONNECTION_RESTS);
     }
 
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
-    /// Its callers, what stops it, and its end.
-    async fn port(answer: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static) -> Port {
+    /// Starts a server. Returns a client, the stop signal and the server's task.
+    async fn port(respond: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
-        let served = tokio::spawn(serve(connections(listener, 1, || ()), answer, stopped.map(drop)));
+        let served = tokio::spawn(serve(connections(listener, 1, || ()), respond, stopped.map(drop)));
         let io = TokioIo::new(TcpStream::connect(address).await.unwrap());
         let (callers, connection) = handshake(TokioExecutor::new(), io).await.unwrap();
         tokio::spawn(connection);
@@ -273,7 +278,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_reads_may_be_sent_any_amount_and_who_does_not_is_closed() {
+    async fn only_a_client_that_does_not_read_is_closed() {
         const ANSWERS_MAX: usize = 32;
         let long = bytes::Bytes::from(vec![0; limits::UNREAD_BYTES_MAX / ANSWERS_MAX]);
         let (mut callers, _stop, _served) =
@@ -281,29 +286,29 @@ mod tests {
         for _ in 0..ANSWERS_MAX + 8 {
             callers.send_request(call("/")).await.unwrap().collect().await.unwrap();
         }
-        let mut unread = Vec::new();
-        while let Ok(answer) = callers.send_request(call("/")).await {
-            unread.push(answer);
-            assert!(unread.len() < ANSWERS_MAX + 8);
+        let mut buffer = Vec::new();
+        while let Ok(respond) = callers.send_request(call("/")).await {
+            buffer.push(respond);
+            assert!(buffer.len() < ANSWERS_MAX + 8);
         }
     }
 
     #[tokio::test]
-    async fn calls_that_were_given_up_before_the_node_looked_do_not_close_their_connection() {
+    async fn calls_reset_before_being_read_keep_connection_open() {
         // RFC 9113, section 6.
         let (headers, reset, settings, go_away) = (1, 3, 4, 7);
         let frame = |kind: u8, flags: u8, call: u8, payload: &[u8]| {
             [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, call], payload].concat()
         };
-        // Whole, and `POST http /` from the static table.
+        // END_STREAM and END_HEADERS, with `POST http /` from the HPACK static table.
         let post = |call| frame(headers, 0b101, call, &[0x83, 0x86, 0x84]);
         let mut sent = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
         sent.extend((1..201).step_by(2).flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()));
         sent.extend(post(201));
         let (connection, mut caller) = connection_and_its_other_end().await;
         caller.write_all(&sent).await.unwrap();
-        let under_way = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), Unread::new(&Arc::default()), &under_way));
+        let in_flight = GracefulShutdown::new();
+        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), Unread::new(&Arc::default()), &in_flight));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();
@@ -313,7 +318,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_is_refused_is_told_so_while_others_are_served_and_a_stop_waits_for_those() {
+    async fn rejections_do_not_block_other_calls_and_shutdown_drains() {
         let (begun, go_on) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         let (begins, waits) = (begun.clone(), go_on.clone());
         let (mut callers, stop, served) = port(move |request| {
@@ -329,7 +334,7 @@ mod tests {
             .boxed())
         })
         .await;
-        let under_way = tokio::spawn(callers.send_request(call("/served")));
+        let in_flight = tokio::spawn(callers.send_request(call("/served")));
         begun.notified().await;
         for _ in 0..3 {
             let refused = callers.send_request(call("/full")).await.unwrap();
@@ -339,7 +344,7 @@ mod tests {
         while callers.send_request(call("/full")).await.is_ok() {}
         assert!(!served.is_finished());
         go_on.notify_one();
-        assert!(under_way.await.unwrap().unwrap().headers().get("grpc-status").is_none());
+        assert!(in_flight.await.unwrap().unwrap().headers().get("grpc-status").is_none());
         served.await.unwrap();
     }
 }

@@ -1,8 +1,10 @@
-//! The connections of a gRPC port: so many at once. One more is closed before it has said anything, so that what the others may
-//! have under way is all that memory has to hold.
+//! Listener of a gRPC port, with a connection limit.
 //!
-//! HTTP/2 sees for itself whether the other end is still there, but only from its preface on. Whoever does not send it in time is
-//! closed here: connections that say nothing keep nobody out for long.
+//! An excess connection is closed before anything is read from it, so memory only has to hold what
+//! the admitted connections can have in flight.
+//!
+//! HTTP/2 keep-alive detects a dead client, but only after the preface. A connection that does not
+//! send the preface in time is closed here, so silent connections cannot block others for long.
 
 use std::io::{self, ErrorKind};
 use std::pin::Pin;
@@ -18,15 +20,15 @@ use tonic::transport::server::Connected;
 
 use crate::limits;
 
-/// What every client of HTTP/2 says first.
+/// Length of the preface that every HTTP/2 client sends first.
 const PREFACE_BYTES: usize = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".len();
 
-/// Holds its place until it is closed.
+/// Accepted connection. It holds its permit until it is closed.
 pub(crate) struct Connection {
     stream: TcpStream,
-    /// Until it has come.
+    /// `None` once the whole preface has arrived.
     preface: Option<Preface>,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 struct Preface {
@@ -35,45 +37,46 @@ struct Preface {
 }
 
 impl Connection {
-    fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
+    fn new(stream: TcpStream, permit: OwnedSemaphorePermit) -> Self {
         let preface = Preface { bytes_missing: PREFACE_BYTES, late: Box::pin(sleep(limits::HTTP2_PREFACE_WITHIN)) };
-        Self { stream, preface: Some(preface), _place: place }
+        Self { stream, preface: Some(preface), _permit: permit }
     }
 }
 
-/// `turned_away` counts those for which there was no place.
+/// Accepts at most `connections_max` concurrent connections. Calls `on_rejected` for each excess
+/// one.
 pub(crate) fn connections(
     listener: TcpListener,
     connections_max: usize,
-    turned_away: impl Fn() + Send + 'static,
+    on_rejected: impl Fn() + Send + 'static,
 ) -> impl Stream<Item = Connection> + Send {
-    let places = Arc::new(Semaphore::new(connections_max));
+    let permits = Arc::new(Semaphore::new(connections_max));
     let streams = stream::unfold(listener, async |listener| Some((accept(&listener).await, listener)));
     streams.filter_map(move |stream| {
-        let place = places.clone().try_acquire_owned().inspect_err(|_| turned_away());
-        std::future::ready(place.ok().map(|place| Connection::new(stream, place)))
+        let permit = permits.clone().try_acquire_owned().inspect_err(|_| on_rejected());
+        std::future::ready(permit.ok().map(|permit| Connection::new(stream, permit)))
     })
 }
 
-/// Of a port that only operators or peers reach.
+/// Accepts connections without a limit, for a port that only operators or peers can reach.
 pub(crate) fn all_connections(listener: TcpListener) -> impl Stream<Item = io::Result<Connection>> + Send {
     connections(listener, Semaphore::MAX_PERMITS, || ()).map(Ok)
 }
 
-/// The next connection, whatever becomes of those before it.
+/// Returns the next connection, retrying after errors.
 pub(crate) async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                // Answers are one segment; without it they would only be later.
+                // Responses fit in one segment. If this fails, they are merely delayed.
                 let _ = stream.set_nodelay(true);
                 return stream;
             }
-            // It broke off before it was taken.
+            // The client went away before the connection was accepted.
             Err(error) if matches!(error.kind(), ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset) => {}
-            // No descriptor is left, or no memory: others have to close first.
+            // Out of file descriptors or memory: wait for other connections to close.
             Err(error) => {
-                tracing::warn!(event = "accept_failed", %error, "a connection could not be taken");
+                tracing::warn!(event = "accept_failed", %error, "failed to accept a connection");
                 sleep(limits::ACCEPT_PAUSE).await;
             }
         }

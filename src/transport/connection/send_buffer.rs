@@ -1,8 +1,11 @@
-//! What the connections of the clients' port keep in memory by not going on: calls that never end, and answers that nobody reads.
+//! Memory limit for stalled connections on the client port: calls that never end, and responses
+//! that are never read.
 //!
-//! Admission (`gate`) counts a call until its answer is made; HTTP/2 then holds the answer for as long as its caller likes. So here
-//! it is counted until it is written. When all connections together hold more than they may, one is closed: of those with more than an
-//! equal share, the one that has gone on least lately. What it had sent is unknown to it, and safe to send again.
+//! Admission control counts a call only until its response is produced. HTTP/2 then buffers the
+//! response for as long as the client likes, so this module counts it until it has been written.
+//! When all connections together exceed the limit, one is closed: of those that hold more than an
+//! equal share, the one that has made no progress for longest. Its client does not learn the
+//! outcome of its calls, and can safely retry them.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Weak};
@@ -15,32 +18,32 @@ use tonic::codegen::Bytes;
 
 use crate::limits;
 
-/// Of all connections of the port.
+/// Buffered bytes of all connections of the port.
 #[derive(Default)]
 pub(crate) struct AllUnread {
     bytes: AtomicUsize,
-    /// Charges that have ended: the only clock here.
+    /// Number of charges released so far, which serves as a logical clock.
     ended: AtomicU64,
-    /// Those that were not told to close.
+    /// Connections that have not been told to close.
     connections: Mutex<Vec<Weak<Unread>>>,
 }
 
-/// Of one connection.
+/// Buffered bytes of one connection.
 pub(crate) struct Unread {
     all: Arc<AllUnread>,
     bytes: AtomicUsize,
-    /// When it was opened, or a charge of it last ended.
-    went_on_at: AtomicU64,
-    too_much: Notify,
+    /// Logical time at which the connection was opened or last released a charge.
+    progressed_at: AtomicU64,
+    evicted: Notify,
 }
 
-/// Counts until it is dropped.
+/// Bytes that are counted until this value is dropped.
 pub(crate) struct Charge {
-    unread: Arc<Unread>,
+    buffer: Arc<Unread>,
     bytes: usize,
 }
 
-/// A piece of an answer, until it is written.
+/// Chunk of a response that is charged until it has been written.
 struct Charged {
     data: Bytes,
     _charge: Charge,
@@ -49,38 +52,38 @@ struct Charged {
 impl AllUnread {
     fn make_room(&self) {
         let mut connections = self.connections.lock();
-        let open = || connections.iter().enumerate().filter_map(|(at, unread)| Some((at, unread.upgrade()?)));
-        // What the closed ones hold is about to be free.
-        if open().map(|(_, unread)| unread.bytes.load(Relaxed)).sum::<usize>() <= limits::UNREAD_BYTES_MAX {
+        let open = || connections.iter().enumerate().filter_map(|(at, buffer)| Some((at, buffer.upgrade()?)));
+        // Ignore connections that are closing: their memory is about to be freed.
+        if open().map(|(_, buffer)| buffer.bytes.load(Relaxed)).sum::<usize>() <= limits::UNREAD_BYTES_MAX {
             return;
         }
         let share = limits::UNREAD_BYTES_MAX / limits::CLIENT_CONNECTIONS_MAX;
-        let greedy = open().filter(|(_, unread)| unread.bytes.load(Relaxed) > share);
-        if let Some((at, stalled)) = greedy.min_by_key(|(_, unread)| unread.went_on_at.load(Relaxed)) {
+        let greedy = open().filter(|(_, buffer)| buffer.bytes.load(Relaxed) > share);
+        if let Some((at, stalled)) = greedy.min_by_key(|(_, buffer)| buffer.progressed_at.load(Relaxed)) {
             connections.remove(at);
-            stalled.too_much.notify_one();
+            stalled.evicted.notify_one();
         }
     }
 }
 
 impl Unread {
     pub(crate) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
-        let went_on_at = all.ended.load(Relaxed).into();
-        let unread = Arc::new(Self { all: all.clone(), bytes: 0.into(), went_on_at, too_much: Notify::new() });
+        let progressed_at = all.ended.load(Relaxed).into();
+        let buffer = Arc::new(Self { all: all.clone(), bytes: 0.into(), progressed_at, evicted: Notify::new() });
         let mut connections = all.connections.lock();
         connections.retain(|other| other.strong_count() > 0);
-        connections.push(Arc::downgrade(&unread));
-        unread
+        connections.push(Arc::downgrade(&buffer));
+        buffer
     }
 
-    /// A call has come.
+    /// Charges for a new call.
     pub(crate) fn call(self: &Arc<Self>) -> Charge {
         self.charge(0)
     }
 
-    /// Completes when the connection is to be closed.
-    pub(crate) async fn too_much(&self) {
-        self.too_much.notified().await;
+    /// Completes when the connection must be closed.
+    pub(crate) async fn evicted(&self) {
+        self.evicted.notified().await;
     }
 
     fn charge(self: &Arc<Self>, bytes: usize) -> Charge {
@@ -89,31 +92,31 @@ impl Unread {
         if self.all.bytes.fetch_add(bytes, Relaxed) + bytes > limits::UNREAD_BYTES_MAX {
             self.all.make_room();
         }
-        Charge { unread: self.clone(), bytes }
+        Charge { buffer: self.clone(), bytes }
     }
 }
 
 impl Charge {
-    /// The call counts until its answer ends, and each piece of that until it is written.
-    pub(crate) fn until_read(self, answer: Body) -> Body {
-        // All is in its headers, which end the call only if it stays as it is.
-        if hyper::body::Body::is_end_stream(&answer) {
-            return answer;
+    /// Keeps the call charged until its response ends, and charges each chunk until it is written.
+    pub(crate) fn until_read(self, body: Body) -> Body {
+        // A headers-only response ends the call only if its empty body is left unwrapped.
+        if hyper::body::Body::is_end_stream(&body) {
+            return body;
         }
-        Body::new(answer.map_frame(move |frame| frame.map_data(|data| self.piece(data))))
+        Body::new(body.map_frame(move |frame| frame.map_data(|data| self.piece(data))))
     }
 
     fn piece(&self, data: Bytes) -> Bytes {
-        Bytes::from_owner(Charged { _charge: self.unread.charge(data.len()), data })
+        Bytes::from_owner(Charged { _charge: self.buffer.charge(data.len()), data })
     }
 }
 
 impl Drop for Charge {
     fn drop(&mut self) {
-        let Unread { all, bytes, went_on_at, .. } = &*self.unread;
+        let Unread { all, bytes, progressed_at, .. } = &*self.buffer;
         all.bytes.fetch_sub(self.bytes, Relaxed);
         bytes.fetch_sub(self.bytes, Relaxed);
-        went_on_at.store(all.ended.fetch_add(1, Relaxed) + 1, Relaxed);
+        progressed_at.store(all.ended.fetch_add(1, Relaxed) + 1, Relaxed);
     }
 }
 
@@ -130,16 +133,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_holds_much_and_has_stalled_is_closed_and_not_who_needs_the_room() {
+    fn closes_the_stalled_connection_and_not_the_busy_one() {
         let all = Arc::default();
         let [idle, busy, stalled] = [(); 3].map(|()| Unread::new(&all));
-        let closed = || [&idle, &busy, &stalled].map(|unread| unread.too_much().now_or_never().is_some());
+        let closed = || [&idle, &busy, &stalled].map(|buffer| buffer.evicted().now_or_never().is_some());
         let quarter = limits::UNREAD_BYTES_MAX / 4;
         let mut held = vec![idle.call(), stalled.charge(quarter), busy.charge(2 * quarter)];
         drop(busy.call());
         assert_eq!(closed(), [false; 3]);
         held.extend([busy.charge(quarter), busy.call()]);
-        assert_eq!(closed(), [false, false, true], "and nobody else, while its memory is on its way back");
+        assert_eq!(closed(), [false, false, true], "no other is closed while its memory is being freed");
         drop(held);
         assert_eq!(all.bytes.load(Relaxed), 0);
     }

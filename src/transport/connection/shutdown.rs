@@ -2,9 +2,9 @@
 
 use tokio::sync::watch;
 
-/// Completes when the port is to close.
+/// Completes when the port must close.
 pub(crate) async fn stopped(mut stop: watch::Receiver<bool>) {
-    // A sender that is gone closes nothing.
+    // A dropped sender is not a stop signal.
     if stop.wait_for(|stop| *stop).await.is_err() {
         std::future::pending::<()>().await;
     }

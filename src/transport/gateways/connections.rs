@@ -1,10 +1,13 @@
-//! The connections of the webhook port, which stands open to whoever finds it: so many at once, each with so much time for the head
-//! of a request. (The body's time is the notice's.)
+//! Connection handling for the webhook port, which is open to any client that finds it.
 //!
-//! Who finds no place waits for one, in the order in which they came, and not for long: meanwhile each connection gets one answer,
-//! and [`Bounds::kept_for`] to send what is to be answered. So whoever only opens connections, or sends notices byte by byte, keeps no
-//! gateway out, nor does who sends and never reads the answers. A notice that came whole is read and answered, however late this node
-//! gets to it. (Not so many places for each address: behind a proxy all gateways have the same one.)
+//! The number of connections is limited, and so is the time for a request head. The notification's
+//! own deadline covers the body.
+//!
+//! Excess connections wait in arrival order, and not for long: while the port is full, each
+//! connection gets one response and [`Bounds::kept_for`] to send its request. So a client that only
+//! opens connections, sends byte by byte, or never reads its responses cannot lock a gateway out. A
+//! complete notification is always read and answered, however late this node gets to it. There is
+//! no per-address limit, because behind a proxy all gateways share one address.
 
 use std::convert::Infallible;
 use std::io;
@@ -35,15 +38,16 @@ use crate::limits;
 use crate::transport::connection::listener::accept;
 use crate::transport::connection::shutdown::stopped;
 
-/// How many there may be, and how long they may take.
+/// Connection limit and timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Bounds {
     pub(super) connections_max: usize,
-    /// How long a new connection may take to send its notice, also while others wait for a place. It is looked at again as often.
+    /// Time that a new connection has to send its notification even while others are waiting. It is
+    /// also the interval of later checks.
     pub(super) kept_for: Duration,
-    /// From the opening of a connection, or the last answer on it, to the end of a request's head.
+    /// Timeout from opening a connection, or from its last response, to the end of a request head.
     pub(super) head_within: Duration,
-    /// From the end of its head to its answer; and as long may the other end take nothing of what is written.
+    /// Timeout from the end of a request head to its response. It is also the write timeout.
     pub(super) answer_within: Duration,
 }
 
@@ -54,73 +58,74 @@ pub(super) const BOUNDS: Bounds = Bounds {
     answer_within: limits::WEBHOOK_ANSWER_WITHIN,
 };
 
-/// Takes connections until `stop` turns true, then answers the notices under way. A request whose head is not whole by then has told
-/// nothing and is not waited for.
+/// Accepts connections until `stop` becomes true, and then answers the notifications in flight. A
+/// request whose head is incomplete by then has reported nothing and is not waited for.
 pub(super) async fn serve(
     listener: TcpListener,
     router: Router,
     bounds: Bounds,
-    counted: Arc<NoticeMetrics>,
+    metrics: Arc<NoticeMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let places = Arc::new(Semaphore::new(bounds.connections_max));
+    let permits = Arc::new(Semaphore::new(bounds.connections_max));
     let mut http = http1::Builder::new();
-    // Half-closed: who is read no further is answered all the same.
+    // Allow half-close, so that a client still gets its response after reading has stopped.
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head_within).half_close(true);
-    let under_way = GracefulShutdown::new();
+    let in_flight = GracefulShutdown::new();
     let mut stopped = pin!(stopped(stop));
     loop {
-        let next = async { (accept(&listener).await, places.clone().acquire_owned().await.expect("nobody closes it")) };
-        let (stream, place) = tokio::select! {
+        let next =
+            async { (accept(&listener).await, permits.clone().acquire_owned().await.expect("the semaphore is never closed")) };
+        let (stream, permit) = tokio::select! {
             () = &mut stopped => break,
             next = next => next,
         };
         let (reads, writes) = stream.into_split();
-        let looks = interval_at(Instant::now() + bounds.kept_for, bounds.kept_for);
-        let reads = Reading { reads, looks, places: places.clone(), counted: counted.clone() };
+        let checks = interval_at(Instant::now() + bounds.kept_for, bounds.kept_for);
+        let reads = Reading { reads, checks, permits: permits.clone(), metrics: metrics.clone() };
         let writes = Writing { writes, taken_within: bounds.answer_within, stuck: None };
-        let (router, places) = (router.clone(), places.clone());
-        let service = service_fn(move |request| answer(router.clone(), request, places.clone()));
-        let connection = under_way.watch(http.serve_connection(TokioIo::new(join(reads, writes)), service));
+        let (router, permits) = (router.clone(), permits.clone());
+        let service = service_fn(move |request| answer(router.clone(), request, permits.clone()));
+        let connection = in_flight.watch(http.serve_connection(TokioIo::new(join(reads, writes)), service));
         tokio::spawn(async move {
-            // What goes wrong with a connection, its other end knows.
+            // Connection errors are not logged: the client sees them.
             let _ = connection.await;
-            drop(place);
+            drop(permit);
         });
     }
     drop(listener);
-    // Every notice is answered within this time; what is left then has not told one.
-    let _ = timeout(bounds.answer_within, under_way.shutdown()).await;
+    // Every notification is answered within this time. Connections that remain have not sent one.
+    let _ = timeout(bounds.answer_within, in_flight.shutdown()).await;
 }
 
-/// The last one of its connection, while others wait for a place.
-async fn answer(mut router: Router, request: Request<Incoming>, places: Arc<Semaphore>) -> Result<Response, Infallible> {
+/// Handles a request. While the port is full, the response closes the connection.
+async fn answer(mut router: Router, request: Request<Incoming>, permits: Arc<Semaphore>) -> Result<Response, Infallible> {
     let mut answer = router.call(request).await?;
-    if is_full(&places) {
+    if is_full(&permits) {
         answer.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }
     Ok(answer)
 }
 
-fn is_full(places: &Semaphore) -> bool {
-    places.available_permits() == 0
+fn is_full(permits: &Semaphore) -> bool {
+    permits.available_permits() == 0
 }
 
-/// Reads what has come. What has not is waited for until another needs the place.
+/// Read half that waits for more data only until another connection needs the permit.
 struct Reading {
     reads: OwnedReadHalf,
-    /// When it is time to see whether one does.
-    looks: Interval,
-    places: Arc<Semaphore>,
-    counted: Arc<NoticeMetrics>,
+    /// Ticks when it is time to check whether the port is full.
+    checks: Interval,
+    permits: Arc<Semaphore>,
+    metrics: Arc<NoticeMetrics>,
 }
 
 impl AsyncRead for Reading {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.reads).poll_read(context, into);
-        while read.is_pending() && self.looks.poll_tick(context).is_ready() {
-            if is_full(&self.places) {
-                self.counted.made_room.add(1);
+        while read.is_pending() && self.checks.poll_tick(context).is_ready() {
+            if is_full(&self.permits) {
+                self.metrics.made_room.add(1);
                 return Poll::Ready(Err(ErrorKind::TimedOut.into()));
             }
         }
@@ -128,11 +133,11 @@ impl AsyncRead for Reading {
     }
 }
 
-/// Writes to who reads.
+/// Write half that times out if the client does not read.
 struct Writing {
     writes: OwnedWriteHalf,
     taken_within: Duration,
-    /// Ends the wait for room, while there is none.
+    /// Timeout that runs while the socket buffer is full.
     stuck: Option<Pin<Box<Sleep>>>,
 }
 
@@ -178,7 +183,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(60);
     const SHORT: Duration = Duration::from_millis(50);
 
-    /// Nobody is in a hurry.
+    /// Limits whose timeouts never fire.
     fn bounds(connections_max: usize) -> Bounds {
         Bounds { connections_max, kept_for: LONG, head_within: LONG, answer_within: LONG }
     }
@@ -187,9 +192,9 @@ mod tests {
         address: String,
         stop: watch::Sender<bool>,
         served: JoinHandle<()>,
-        /// `GET /slow` has come.
+        /// Signals that `GET /slow` has arrived.
         begun: Arc<Notify>,
-        /// Lets it be answered, once.
+        /// Releases one `GET /slow`.
         go_on: Arc<Notify>,
     }
 
@@ -223,11 +228,11 @@ mod tests {
         TcpStream::from_std(stream).unwrap()
     }
 
-    /// All that comes until the other end closes.
+    /// Reads until the server closes the connection.
     async fn answer(mut stream: TcpStream) -> String {
-        let mut told = Vec::new();
-        timeout(LONG, stream.read_to_end(&mut told)).await.unwrap().unwrap();
-        String::from_utf8(told).unwrap()
+        let mut received = Vec::new();
+        timeout(LONG, stream.read_to_end(&mut received)).await.unwrap().unwrap();
+        String::from_utf8(received).unwrap()
     }
 
     fn request(path: &str) -> String {
@@ -235,50 +240,50 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_sends_and_never_reads_keeps_nobody_out() {
-        // With the last place it would be closed behind its first answer.
+    async fn client_that_never_reads_does_not_block_others() {
+        // With the last permit, the connection would be closed after its first response.
         let port = port(Bounds { answer_within: SHORT, ..bounds(2) }).await;
         let mut deaf = connection(&port, "");
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);
-        while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("it is given up").is_ok() {}
+        while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("the server closes the connection").is_ok() {}
         assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
     #[tokio::test]
-    async fn half_a_head_is_not_waited_for() {
+    async fn incomplete_head_times_out() {
         let port = port(Bounds { head_within: SHORT, ..bounds(10) }).await;
         assert!(!answer(connection(&port, "GET / HTTP/1.1\r\nho")).await.contains("200 OK"));
         assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
     #[tokio::test]
-    async fn who_waits_for_a_place_gets_it_after_the_answer_to_another_which_is_not_cut_short() {
+    async fn waiting_connection_is_served_after_in_flight_response() {
         let port = port(Bounds { kept_for: SHORT, ..bounds(1) }).await;
-        // It would stay.
+        // A keep-alive request, so the connection would normally stay open.
         let mut first = connection(&port, "GET /slow HTTP/1.1\r\nhost: node\r\n\r\n");
         timeout(LONG, port.begun.notified()).await.unwrap();
         let mut next = connection(&port, &request("/"));
-        assert!(timeout(SHORT * 4, next.read(&mut [0; 1])).await.is_err(), "it has no place yet");
-        assert!(timeout(SHORT, first.read(&mut [0; 1])).await.is_err(), "its notice came whole");
+        assert!(timeout(SHORT * 4, next.read(&mut [0; 1])).await.is_err(), "it has no permit yet");
+        assert!(timeout(SHORT, first.read(&mut [0; 1])).await.is_err(), "its request is complete");
         port.go_on.notify_one();
-        let told = answer(first).await;
-        assert!(told.contains("connection: close") && told.ends_with("done"), "{told}");
+        let received = answer(first).await;
+        assert!(received.contains("connection: close") && received.ends_with("done"), "{received}");
         assert!(answer(next).await.ends_with("done"));
     }
 
     #[tokio::test]
-    async fn of_whole_notices_that_come_all_at_once_each_is_answered() {
+    async fn burst_of_complete_requests_is_answered() {
         let port = port(bounds(2)).await;
-        // All are there before this thread gets to the first.
+        // All requests arrive before this thread handles the first.
         let sent: Vec<_> = (0..20).map(|_| connection(&port, &request("/"))).collect();
         for stream in sent {
-            let told = answer(stream).await;
-            assert!(told.starts_with("HTTP/1.1 "), "closed without an answer: {told:?}");
+            let received = answer(stream).await;
+            assert!(received.starts_with("HTTP/1.1 "), "closed without an answer: {received:?}");
         }
     }
 
     #[tokio::test]
-    async fn connections_on_which_no_whole_notice_came_keep_nobody_out() {
+    async fn idle_connections_do_not_block_others() {
         let port = port(Bounds { kept_for: SHORT, ..bounds(2) }).await;
         let mut silent = connection(&port, "");
         let _half = connection(&port, "GET / HT");
@@ -289,15 +294,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_stop_waits_for_what_is_under_way_and_for_half_a_head_not_longer_than_for_an_answer() {
+    async fn shutdown_drains_requests_and_times_out_incomplete_heads() {
         let port = port(Bounds { answer_within: SHORT * 10, ..bounds(10) }).await;
-        let under_way = connection(&port, &request("/slow"));
+        let in_flight = connection(&port, &request("/slow"));
         let _half = connection(&port, "GET / HT");
-        // Both are taken: this one came behind them.
+        // This connection was opened last, so its response shows that both others were accepted.
         assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
         port.stop.send_replace(true);
         port.go_on.notify_one();
-        assert!(answer(under_way).await.ends_with("done"));
+        assert!(answer(in_flight).await.ends_with("done"));
         timeout(LONG, port.served).await.unwrap().unwrap();
         assert!(TcpStream::connect(&port.address).await.is_err(), "the port is closed");
     }

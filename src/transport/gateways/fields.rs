@@ -1,7 +1,8 @@
-//! The fields of a notice in the ledger's terms: ids, amounts, currency.
+//! Conversion of notification fields to ledger values: ids, amounts and currency.
 //!
-//! A ledger keeps what it is told for ever, so nothing goes in that may be somebody's: an id that a merchant gives may be a phone
-//! number where the merchant is another system of the same account. Those go by a keyed digest ([`ForeignIds`]).
+//! The ledger keeps its data permanently, so no personal data may enter it. If another system
+//! shares the merchant account, its order ids may be phone numbers. Such ids are replaced by a
+//! keyed digest ([`ForeignIds`]).
 
 use serde::Deserialize;
 use serde::de::Error as _;
@@ -12,7 +13,7 @@ use crate::domain::serial_code::SerialKey;
 use crate::domain::{Command, Gateway, OrderId, PaymentId, PaymentName, Rupiah};
 use crate::transport::wire::validate;
 
-/// A text and what the gateway calls it.
+/// A field's value and the gateway's name for it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Field<'a> {
     pub(super) name: &'static str,
@@ -20,7 +21,7 @@ pub(super) struct Field<'a> {
 }
 
 impl<'a> Field<'a> {
-    /// A field that is missing is empty.
+    /// Treats a missing field as empty.
     pub(super) fn new(name: &'static str, text: Option<&'a String>) -> Self {
         Self { name, text: text.map_or("", String::as_str) }
     }
@@ -30,9 +31,11 @@ impl<'a> Field<'a> {
     }
 }
 
-/// What money of foreign orders is recorded under. Keyed, so that nobody can place an order of such an id before the money comes
-/// and be issued stamps for it, and nobody can guess an id from its digest; equal on all nodes and for the life of the ledger, so
-/// that a notice is the same payment at each and at any time.
+/// Derives the ids under which payments for other systems' orders are recorded.
+///
+/// The digest is keyed, so an attacker can neither place an order under such an id in advance and
+/// be issued stamps for the payment, nor guess an id from its digest. The key is the same on all
+/// nodes and for the life of the ledger, so a notification always maps to the same payment.
 pub struct ForeignIds {
     orders: [u8; 32],
     payments: [u8; 32],
@@ -47,14 +50,14 @@ impl ForeignIds {
         }
     }
 
-    /// No order is placed under such an id: once money was recorded with it, it can be read in the ledger, and the stranger may pay
-    /// again.
+    /// Returns whether `order` may be a derived id. No order can be placed under one: once a
+    /// payment is recorded, the id is readable in the ledger, and the same payer may pay again.
     #[must_use]
     pub fn may_include(order: OrderId) -> bool {
         validate::is_reserved_order_id(order)
     }
 
-    /// A UUIDv8.
+    /// Derives an order id, which is a UUIDv8.
     fn order(&self, source: Source, raw: &str) -> OrderId {
         let digest = keyed_digest(&self.orders, source, raw);
         let bytes = *digest.first_chunk().expect("a hash has 32 bytes");
@@ -73,13 +76,14 @@ fn keyed_digest(key: &[u8; 32], source: Source, raw: &str) -> [u8; 32] {
 }
 
 fn short_digest(kind: &str, digest: &[u8]) -> PaymentId {
-    /// Of 32: the digests of a hundred million ids have no collision to speak of.
+    /// 20 of the 32 bytes: collisions are negligible even among a hundred million ids.
     const BYTES: usize = 20;
     PaymentId::new(&format!("{kind}-{}", hex::encode(&digest[..BYTES]))).expect("digits and a dash, within the limit")
 }
 
-/// The order of ours that an id names: a UUID, alone or with a dash and one or two digits, which a portal gives to a second charge
-/// for the same order. More digits could be what a signature that only joins its fields takes for the next field.
+/// Parses one of our own order ids: a UUID, optionally followed by a dash and one or two digits,
+/// which a portal appends for a second charge on the same order. More digits are not allowed,
+/// because a signature over concatenated fields could have taken them from the next field.
 pub(super) fn our_order(id: &str) -> Option<OrderId> {
     const UUID_CHARS: usize = 36;
     const SUFFIX_DIGITS_MAX: usize = 2;
@@ -92,19 +96,20 @@ pub(super) fn our_order(id: &str) -> Option<OrderId> {
     OrderId::parse(uuid).ok()
 }
 
-/// The order that a merchant's id names; of one that is none of ours, an id of its own: its payment comes to be owed back.
+/// Returns the order that a merchant id names. A foreign id gets a derived order id, so its payment
+/// becomes a refund due.
 ///
 /// # Errors
-/// It is missing.
+/// The id is missing.
 pub(super) fn order_of(source: Source, foreign: &ForeignIds, id: Field<'_>) -> Result<OrderId, Rejected> {
     let id = id.given()?;
     Ok(our_order(id.text).unwrap_or_else(|| foreign.order(source, id.text)))
 }
 
-/// The name of a payment that is known by the merchant's id of the charge, which is unique within `method`.
+/// Names a payment by the merchant's id for the charge, which is unique within `method`.
 ///
 /// # Errors
-/// It is missing.
+/// The id is missing.
 pub(super) fn charge_of(source: Source, foreign: &ForeignIds, method: &str, id: Field<'_>) -> Result<PaymentName, Rejected> {
     let id = id.given()?;
     let charge = if method.is_empty() { id.text.to_owned() } else { format!("{method}-{}", id.text) };
@@ -115,11 +120,11 @@ pub(super) fn charge_of(source: Source, foreign: &ForeignIds, method: &str, id: 
     Ok(named(source, payment_id))
 }
 
-/// The name of a payment that has an id of the gateway's own. Some gateways make it from the merchant's id: what contains a foreign
-/// one is as foreign.
+/// Names a payment by the gateway's own id. Some gateways build that from the merchant's id, so an
+/// id that contains a foreign id is treated as foreign too.
 ///
 /// # Errors
-/// It is missing.
+/// The id is missing.
 pub(super) fn payment_of(
     source: Source,
     foreign: &ForeignIds,
@@ -133,23 +138,24 @@ pub(super) fn payment_of(
 }
 
 fn named(source: Source, payment_id: PaymentId) -> PaymentName {
-    PaymentName { gateway: Gateway::new(source.name()).expect("a gateway's name is one"), payment_id }
+    PaymentName { gateway: Gateway::new(source.name()).expect("gateway names are valid"), payment_id }
 }
 
-/// What the ledger cannot hold (other characters, too long) goes by its digest.
+/// Replaces an id that the ledger cannot store (too long, or invalid characters) by its digest.
 fn verbatim_or_digest(id: &str) -> PaymentId {
     PaymentId::new(id).unwrap_or_else(|_| short_digest("sha256", &Sha256::digest(id)))
 }
 
 /// # Errors
-/// The amount is missing, or none that a payment can have.
+/// The amount is missing or out of range for a payment.
 pub(super) fn record_payment(payment: PaymentName, order: OrderId, amount: Field<'_>) -> Result<Command, Rejected> {
     let amount_idr = whole_rupiah(amount.given()?)?;
     let amount = Rupiah::payment(amount_idr).map_err(|limit| malformed(amount.name, limit))?;
     Ok(Command::RecordPayment { payment, order, amount })
 }
 
-/// `20000` or `20000.00`. Rupiah have no cents: anything else behind the point is not rounded but refused.
+/// Parses `20000` or `20000.00`. Rupiah have no cents, so any other fraction is rejected, not
+/// rounded.
 pub(super) fn whole_rupiah(amount: Field<'_>) -> Result<i64, Rejected> {
     let (whole, cents) = amount.text.split_once('.').unwrap_or((amount.text, "0"));
     let are_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -159,7 +165,7 @@ pub(super) fn whole_rupiah(amount: Field<'_>) -> Result<i64, Rejected> {
     whole.parse().map_err(|_| malformed(amount.name, format_args!("is too large: {}", amount.text)))
 }
 
-/// None, or rupiah.
+/// Accepts rupiah, or no currency.
 pub(super) fn check_currency(currency: Option<&str>) -> Result<(), Rejected> {
     match currency {
         None | Some("IDR") => Ok(()),
@@ -168,21 +174,22 @@ pub(super) fn check_currency(currency: Option<&str>) -> Result<(), Rejected> {
 }
 
 pub(super) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Rejected> {
-    read_json(body).map_err(|why| malformed("body", format_args!("is no notice: {why}")))
+    read_json(body).map_err(|why| malformed("body", format_args!("is not a valid notification: {why}")))
 }
 
-/// Says where it is wrong, and not how: serde would quote what stands there, which may be somebody's name or number.
+/// Parses JSON. An error gives only the position, because serde's message would quote the input,
+/// which may contain a person's name or number.
 pub(super) fn read_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, String> {
     serde_json::from_slice(body).map_err(|error| format!("see line {}, column {}", error.line(), error.column()))
 }
 
-/// A JSON number or text, as it stands.
+/// Deserialises a JSON number or string as text.
 pub(super) fn text_of_number<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     match Option::<serde_json::Value>::deserialize(deserializer)? {
         None => Ok(None),
         Some(serde_json::Value::Number(number)) => Ok(Some(number.to_string())),
         Some(serde_json::Value::String(text)) => Ok(Some(text)),
-        Some(_) => Err(D::Error::custom("a number expected")),
+        Some(_) => Err(D::Error::custom("expected a number")),
     }
 }
 
@@ -201,7 +208,7 @@ mod tests {
     const UUID: &str = "0192f8c0-0000-7000-8000-000000000001";
 
     #[test]
-    fn an_order_id_may_carry_a_suffix_and_a_foreign_one_gets_an_id_of_its_own() {
+    fn order_id_allows_suffix_and_foreign_id_is_derived() {
         let ours = OrderId::parse(UUID).unwrap();
         for text in [UUID.to_owned(), format!("{UUID}-2"), UUID.to_uppercase()] {
             assert_eq!(order_of(Source::Midtrans, &foreign(), field(&text)).unwrap(), ours, "{text}");
@@ -211,7 +218,7 @@ mod tests {
         assert_eq!(shop, order(Source::Midtrans, "shop-17"), "the same each time");
         assert_ne!(shop, order(Source::Xendit, "shop-17"));
         let other_key = ForeignIds::of(&SerialKey::from_bytes([8; 32]));
-        assert_ne!(shop, order_of(Source::Midtrans, &other_key, field("shop-17")).unwrap(), "nobody else can make it");
+        assert_ne!(shop, order_of(Source::Midtrans, &other_key, field("shop-17")).unwrap(), "it depends on the key");
         for text in [format!("{UUID}x"), format!("{UUID}-"), format!("{UUID}-x"), format!("{UUID}-2201"), format!("{UUID}201")]
         {
             assert_ne!(order(Source::Midtrans, &text), ours, "{text}");
@@ -221,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_charge_of_ours_is_known_by_its_id_and_a_foreign_one_by_what_nobody_can_guess() {
+    fn own_charge_keeps_its_id_and_foreign_charge_gets_keyed_digest() {
         let charge = |text: &str| charge_of(Source::Midtrans, &foreign(), "", field(text)).unwrap().payment_id;
         for ours in [UUID.to_owned(), format!("{UUID}-2")] {
             assert_eq!(charge(&ours).as_str(), ours);
@@ -238,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_of_the_gateways_own_stays_unless_a_foreign_one_is_in_it() {
+    fn gateway_id_is_kept_unless_it_contains_a_foreign_id() {
         let id = |id: &str, order: &str| payment_of(Source::Xendit, &foreign(), field(id), field(order)).unwrap().payment_id;
         assert_eq!(id("a.b_c-1", UUID).as_str(), "a.b_c-1");
         assert_eq!(id("py-17", "081234567890").as_str(), "py-17");
@@ -254,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn rupiah_are_whole_and_never_rounded() {
+    fn fractional_rupiah_are_rejected() {
         for (text, rupiah) in [("10000", 10_000), ("10000.00", 10_000), ("10000.0", 10_000), ("0", 0)] {
             assert_eq!(whole_rupiah(field(text)).unwrap(), rupiah);
         }

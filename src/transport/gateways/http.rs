@@ -1,30 +1,33 @@
-//! The webhook port: `POST /v1/webhooks/midtrans` and `/v1/webhooks/xendit`.
+//! HTTP server of the webhook port: `POST /v1/webhooks/midtrans` and `/v1/webhooks/xendit`.
 //!
-//! In this order: size → raw bytes → origin → contents → the gateway's own word, where it is asked → `RecordPayment`, committed and applied → 2xx. Gateways send a notice again
-//! until they see a 2xx, and give up on a silent server: whatever keeps the payment from being recorded is a 503 within
-//! [`limits::WEBHOOK_ANSWER_WITHIN`], and the same notice again is a 200 without a second effect.
+//! A request goes through these steps: check its size, read the raw bytes, authenticate them, parse
+//! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
+//! with 2xx. Gateways resend a notification until they see a 2xx, and give up on a silent server.
+//! So anything that prevents recording the payment yields a 503 within
+//! [`limits::WEBHOOK_ANSWER_WITHIN`], and a duplicate yields a 200 without a second effect.
 //!
-//! | status | `outcome` | what happened |
+//! | status | `outcome` | meaning |
 //! |---|---|---|
-//! | 200 | `recorded`, `refund_due` | the money is in the ledger: stamps were issued, or it is owed back |
-//! | 200 | `replayed` | it was there already |
-//! | 200 | `ignored` | a genuine notice of a payment that is not made, or not yet, and that the ledger does not have; a test |
-//! | 200 | `reversed` | a genuine notice of money that the gateway took back: nothing is recorded, somebody has to look |
-//! | 400 | `malformed` | no notice, whoever sent it: `message` names the field |
-//! | 400 | `unusable` | the gateway sent it, but the ledger cannot take it: money may have come, somebody has to look |
-//! | 401 | `forged` | not of this merchant |
-//! | 404 | `not_configured` | no secret for this gateway is configured, or the path is none of a gateway's |
-//! | 409 | `conflict` | the id was told before with another order or amount |
-//! | 413 | `oversized` | |
-//! | 422 | `unknown` | a genuine notice of something that we have no word for: money may have come, somebody has to look |
-//! | 503 | `unavailable` | not recorded, or not known: send it again |
+//! | 200 | `recorded`, `refund_due` | the payment is in the ledger: stamps were issued, or a refund is due |
+//! | 200 | `replayed` | the payment was already in the ledger |
+//! | 200 | `ignored` | authentic, but a test, or an unpaid or pending charge that is not in the ledger |
+//! | 200 | `reversed` | authentic, and the gateway reversed the payment: nothing is recorded, needs review |
+//! | 400 | `malformed` | not a valid notification, from any sender: `message` names the field |
+//! | 400 | `unusable` | authentic, but the ledger cannot accept it: money may have arrived, needs review |
+//! | 401 | `forged` | not signed for this merchant |
+//! | 404 | `not_configured` | no secret is configured for this gateway, or the path is unknown |
+//! | 409 | `conflict` | the id was reported earlier with a different order or amount |
+//! | 413 | `oversized` | the body exceeds the size limit |
+//! | 422 | `unknown` | authentic, but its status is not recognised: money may have arrived, needs review |
+//! | 503 | `unavailable` | not recorded, or the outcome is unknown: resend it |
 //!
-//! Of a payment that is in the ledger, `payment` tells what its `RecordPayment` was answered. Of what the ledger refused, or
-//! consensus did not do, `error` is what a caller of gRPC would be told. `about` has the ledger's names of what a genuine notice
-//! is about; the log line of one that needs somebody has the same.
+//! For a payment that is in the ledger, `payment` holds the result of its `RecordPayment`. If the
+//! ledger refused the command or consensus failed, `error` holds what a gRPC client would receive.
+//! `about` holds the ledger's ids for an authentic notification, and so does the log line of one
+//! that needs review.
 //!
-//! Gateways repeat what is not answered with 2xx: Xendit six times within a day whatever it is, Midtrans a few times, fewer after
-//! a 400 than after a 422.
+//! Gateways retry after any response other than 2xx. Xendit retries six times within a day,
+//! whatever the status. Midtrans retries a few times, and less often after a 400 than after a 422.
 
 use std::io;
 use std::sync::Arc;
@@ -60,22 +63,22 @@ use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire;
 
 struct Port<N> {
-    edge: Edge<N>,
+    handler: Edge<N>,
     secrets: Secrets,
     midtrans_status: Option<MidtransStatus>,
     foreign: ForeignIds,
     metrics: Arc<NoticeMetrics>,
 }
 
-/// Until `stop` turns true; then those under way are answered.
+/// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
 pub async fn serve_webhooks<N: LedgerNode>(
     listener: TcpListener,
-    edge: Edge<N>,
+    handler: Edge<N>,
     gateways: Gateways,
     metrics: Arc<NoticeMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let foreign = ForeignIds::of(edge.key());
+    let foreign = ForeignIds::of(handler.key());
     let counted = Arc::clone(&metrics);
     let Gateways { secrets, midtrans_status } = gateways;
     let midtrans_status = midtrans_status.map(MidtransStatus::new);
@@ -83,7 +86,7 @@ pub async fn serve_webhooks<N: LedgerNode>(
         .route("/v1/webhooks/midtrans", post(midtrans_notice::<N>))
         .route("/v1/webhooks/xendit", post(xendit_notice::<N>))
         .fallback(notice_elsewhere::<N>)
-        .with_state(Arc::new(Port { edge, secrets, midtrans_status, foreign, metrics }));
+        .with_state(Arc::new(Port { handler, secrets, midtrans_status, foreign, metrics }));
     connections::serve(listener, router, connections::BOUNDS, counted, stop).await;
 }
 
@@ -104,73 +107,74 @@ async fn xendit_notice<N: LedgerNode>(State(port): State<Arc<Port<N>>>, headers:
     port.answer(Source::Xendit, body, read).await
 }
 
-/// Of a gateway that is not read here, or whose address was given out with a slip.
+/// Handles an unknown path: an unsupported gateway, or a mistyped webhook URL.
 async fn notice_elsewhere<N: LedgerNode>(State(port): State<Arc<Port<N>>>, method: Method) -> Response {
     if method != Method::POST {
         return StatusCode::NOT_FOUND.into_response();
     }
     port.metrics.elsewhere.add(1);
-    let paths = "notices are taken at /v1/webhooks/midtrans and /v1/webhooks/xendit";
-    let answer = Answer::new(Outcome::NotConfigured, Some(paths.to_owned()));
-    answer.log(OTHER_GATEWAY);
-    answer.response()
+    let paths = "notifications are accepted at /v1/webhooks/midtrans and /v1/webhooks/xendit";
+    let response = Answer::new(Outcome::NotConfigured, Some(paths.to_owned()));
+    response.log(OTHER_GATEWAY);
+    response.response()
 }
 
 impl<N: LedgerNode> Port<N> {
     async fn answer(&self, source: Source, body: Body, read: impl Fn(&Bytes) -> Result<Notice, Rejected>) -> Response {
         let deadline = Instant::now() + limits::WEBHOOK_ANSWER_WITHIN;
-        let answer = match take_in(body, deadline, read).await {
+        let response = match take_in(body, deadline, read).await {
             Ok(Notice { about, told, charge }) => self.act_on(told, &about, charge.as_ref(), deadline).await.about(about),
-            Err(answer) => answer,
+            Err(response) => response,
         };
-        self.tell(source, answer)
+        self.tell(source, response)
     }
 
-    /// As long as one is, no new order is let in (`edge`).
-    fn turned_away(&self) -> Answer {
+    /// Sheds a notification. While notifications are shed, the handler admits no new orders.
+    fn shed(&self) -> Answer {
         self.metrics.turned_away.add(1);
-        self.edge.node().shed(Class::Confirmation);
-        Answer::of_failure(Outcome::Unavailable, Failure::new(Reason::Overloaded, self.edge.room().refusal(Kind::Notice)))
+        self.handler.node().shed(Class::Confirmation);
+        Answer::of_failure(Outcome::Unavailable, Failure::new(Reason::Overloaded, self.handler.limiter().refusal(Kind::Notice)))
     }
 
     fn not_configured(&self, source: Source, key: &str) -> Response {
-        let why = format!("this node takes no notices of this gateway: {key} is not set");
+        let why = format!("this node does not accept notifications from this gateway: {key} is not set");
         self.tell(source, Answer::new(Outcome::NotConfigured, Some(why)))
     }
 
-    fn tell(&self, source: Source, answer: Answer) -> Response {
-        self.metrics.of(source, answer.outcome).add(1);
-        answer.log(source.name());
-        answer.response()
+    fn tell(&self, source: Source, response: Answer) -> Response {
+        self.metrics.of(source, response.outcome).add(1);
+        response.log(source.name());
+        response.response()
     }
 
     async fn act_on(&self, told: Told, about: &About, charge: Option<&Charge>, deadline: Instant) -> Answer {
-        // With another key this node has another name for the same money, which would count twice.
+        // With the wrong key, this node would derive a different id and record the payment twice.
         if about.order.is_some_and(ForeignIds::may_include)
-            && let Err(failure) = self.edge.check_own_key(None, deadline.into_std()).await
+            && let Err(failure) = self.handler.check_own_key(None, deadline.into_std()).await
         {
             return Answer::of_failure(Outcome::Unavailable, failure);
         }
         match told {
             Told::Paid(command) => match self.confirm(about, charge, deadline).await {
                 Ok(()) => self.record(command, deadline).await,
-                Err(answer) => answer,
+                Err(response) => response,
             },
             Told::NotYet => Answer::new(Outcome::Ignored, None),
             Told::Ended(words) => self.end(words, about, deadline).await,
             Told::Reversed(words) => reversed(&words),
-            Told::Unknown(words) => Answer::new(Outcome::Unknown, Some(format!("{words} is not known here"))),
+            Told::Unknown(words) => Answer::new(Outcome::Unknown, Some(format!("{words} is not recognised"))),
         }
     }
 
-    /// Asks the gateway whether it is still paid, if there is a way to. What the ledger has needs no answer: it is told again.
+    /// Asks the gateway whether the charge is still paid, if that is configured. A payment that is
+    /// already in the ledger needs no confirmation, because it is only replayed.
     async fn confirm(&self, about: &About, charge: Option<&Charge>, deadline: Instant) -> Result<(), Answer> {
         let (Some(status), Some(charge)) = (&self.midtrans_status, charge) else { return Ok(()) };
         let (outcome, why) = match status.ask(charge, &self.secrets.midtrans, deadline).await {
             Ok(Now::Paid) => return Ok(()),
-            Ok(Now::TakenBack(words)) => return Err(reversed(&format!("told as paid, now {words}"))),
-            Ok(Now::NotPaid(words)) => (Outcome::Unknown, format!("told as paid, GET Status says {words}")),
-            Ok(Now::NotThere) => (Outcome::Unknown, "told as paid, GET Status knows no such charge".to_owned()),
+            Ok(Now::TakenBack(words)) => return Err(reversed(&format!("notified as paid, but now {words}"))),
+            Ok(Now::NotPaid(words)) => (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}")),
+            Ok(Now::NotThere) => (Outcome::Unknown, "notified as paid, but GET Status finds no such charge".to_owned()),
             Err(why) => (Outcome::Unavailable, why),
         };
         match self.is_recorded(about, deadline).await {
@@ -183,14 +187,15 @@ impl<N: LedgerNode> Port<N> {
     async fn is_recorded(&self, about: &About, deadline: Instant) -> Result<bool, Failure> {
         let Some(payment) = about.payment.clone() else { return Ok(false) };
         let within = deadline.saturating_duration_since(Instant::now());
-        let (_, found) = self.edge.read(Consistency::Linearizable, within, move |view| view.payment(&payment)).await?;
+        let (_, found) = self.handler.read(Consistency::Linearizable, within, move |view| view.payment(&payment)).await?;
         Ok(found.is_some())
     }
 
-    /// A payment that ended before it was made is nothing; one that the ledger has was taken back.
+    /// Handles a charge that has ended. It is ignored if it was never paid, and is a reversal if
+    /// the ledger has it.
     async fn end(&self, words: String, about: &About, deadline: Instant) -> Answer {
         if about.payment.is_none() {
-            return Answer::new(Outcome::Unknown, Some(format!("{words} names no payment")));
+            return Answer::new(Outcome::Unknown, Some(format!("{words} does not identify a payment")));
         }
         match self.is_recorded(about, deadline).await {
             Ok(false) => Answer::new(Outcome::Ignored, None),
@@ -200,11 +205,11 @@ impl<N: LedgerNode> Port<N> {
     }
 
     async fn record(&self, command: Command, deadline: Instant) -> Answer {
-        let Some(_under_way) = self.edge.room().enter(Kind::Notice) else { return self.turned_away() };
+        let Some(_permit) = self.handler.limiter().enter(Kind::Notice) else { return self.shed() };
         let within = deadline.saturating_duration_since(Instant::now());
         let committed = self.commit(command, within);
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
-            // 2xx before the commit. (Who stops waiting does not stop the proposal.)
+            // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
             let unawaited = timeout_at(Instant::now(), committed).await;
             return unawaited.unwrap_or_else(|_| Answer::new(Outcome::Recorded, None));
         }
@@ -212,7 +217,7 @@ impl<N: LedgerNode> Port<N> {
     }
 
     async fn commit(&self, command: Command, within: Duration) -> Answer {
-        let (reply, term) = match self.edge.submit(vec![command], within).await {
+        let (reply, term) = match self.handler.submit(vec![command], within).await {
             Ok(submitted) => (submitted.replies.into_iter().next(), submitted.term),
             Err(failure) => return Answer::of_failure(Outcome::Unavailable, failure),
         };
@@ -229,7 +234,7 @@ impl<N: LedgerNode> Port<N> {
     }
 }
 
-/// The notice that a body holds, whoever sent it.
+/// Reads a body from any sender, and authenticates and parses it with `read`.
 async fn take_in(body: Body, deadline: Instant, read: impl Fn(&Bytes) -> Result<Notice, Rejected>) -> Result<Notice, Answer> {
     let body = match timeout_at(deadline, to_bytes(body, limits::WEBHOOK_BODY_BYTES_MAX)).await {
         Ok(Ok(body)) => body,
@@ -240,7 +245,7 @@ async fn take_in(body: Body, deadline: Instant, read: impl Fn(&Bytes) -> Result<
         Ok(Err(error)) if !is_too_slow(&error) => {
             return Err(Answer::new(Outcome::Malformed, Some(format!("body ended early: {error}"))));
         }
-        _ => return Err(Answer::new(Outcome::Unavailable, Some("body did not come in time".to_owned()))),
+        _ => return Err(Answer::new(Outcome::Unavailable, Some("body was not received in time".to_owned()))),
     };
     read(&body).map_err(|why| match why {
         Rejected::Forged(why) => Answer::new(Outcome::Forged, Some(why.to_owned())),
@@ -253,18 +258,18 @@ fn is_too_long(error: &axum::Error) -> bool {
     std::error::Error::source(error).is_some_and(|source| source.is::<http_body_util::LengthLimitError>())
 }
 
-/// Its connection was not waited for any longer ([`connections`]).
+/// Returns whether [`connections`] stopped waiting for the body.
 fn is_too_slow(error: &axum::Error) -> bool {
     let causes = std::iter::successors(std::error::Error::source(error), |error| error.source());
     causes.filter_map(|error| error.downcast_ref::<io::Error>()).any(|error| error.kind() == io::ErrorKind::TimedOut)
 }
 
 fn reversed(words: &str) -> Answer {
-    Answer::new(Outcome::Reversed, Some(format!("{words}: compare the gateway's books")))
+    Answer::new(Outcome::Reversed, Some(format!("{words}: reconcile with the gateway's records")))
 }
 
 fn misfit() -> Answer {
-    Answer::new(Outcome::Unavailable, Some("the ledger's answer does not fit the command".to_owned()))
+    Answer::new(Outcome::Unavailable, Some("the ledger's reply does not match the command".to_owned()))
 }
 
 #[cfg(test)]
@@ -282,7 +287,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(60);
     const ORDER: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
-    /// Takes every command, and has no answer to any.
+    /// Node that accepts every command and returns no replies.
     #[derive(Clone, Default)]
     struct Taker {
         /// The time that each submission was allowed.
@@ -306,7 +311,7 @@ mod tests {
         }
     }
 
-    /// Sends this, and waits until the other end closes.
+    /// Sends a request and reads until the server closes the connection.
     async fn answer(address: &str, sent: &str) -> String {
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(sent.as_bytes()).await.unwrap();
@@ -321,18 +326,18 @@ mod tests {
         format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
     }
 
-    /// Why one is turned away that comes on its own, in a batch, and on a stream.
-    async fn orders_turned_away(edge: &Edge<Taker>) -> [bool; 3] {
+    /// Returns whether an order is shed as a unary call, in a batch, and on a stream.
+    async fn orders_shed(handler: &Edge<Taker>) -> [bool; 3] {
         let (account_id, series_code) = ("portal-1".to_owned(), "AAA".to_owned());
         let order = v1::PlaceOrderRequest { order_id: ORDER.to_owned(), account_id, series_code, quantity: 1 };
         let command = v1::Command { command: Some(v1::command::Command::PlaceOrder(order.clone())) };
         let batch = || v1::SubmitBatchRequest { batch_id: 1, commands: vec![command.clone(); 2] };
-        let is_overloaded = |answer: &v1::SubmitBatchResponse| format!("{answer:?}").contains("OVERLOADED");
-        let alone = edge.submit(vec![wire::validate::place_order(&order).unwrap()], LONG).await;
+        let is_overloaded = |response: &v1::SubmitBatchResponse| format!("{response:?}").contains("OVERLOADED");
+        let alone = handler.submit(vec![wire::validate::place_order(&order).unwrap()], LONG).await;
         [
             alone.is_err_and(|failure| failure.reason == Reason::Overloaded),
-            is_overloaded(&edge.submit_batch(batch(), None, LONG).await),
-            is_overloaded(&edge.submit_batch(batch(), Some(&StreamOrder::default()), LONG).await),
+            is_overloaded(&handler.submit_batch(batch(), None, LONG).await),
+            is_overloaded(&handler.submit_batch(batch(), Some(&StreamOrder::default()), LONG).await),
         ]
     }
 
@@ -340,29 +345,29 @@ mod tests {
     async fn serve(node: Taker, metrics: Arc<NoticeMetrics>) -> (String, Edge<Taker>, watch::Sender<bool>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let edge = Edge::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
+        let handler = Edge::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
         let gateways =
             Gateways { secrets: Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] }, midtrans_status: None };
         let (port, stop) = watch::channel(false);
-        tokio::spawn(serve_webhooks(listener, edge.clone(), gateways, metrics, stop));
-        (address, edge, port)
+        tokio::spawn(serve_webhooks(listener, handler.clone(), gateways, metrics, stop));
+        (address, handler, port)
     }
 
     #[tokio::test]
-    async fn a_payment_may_wait_for_consensus_no_longer_than_its_gateway_is_promised() {
+    async fn submit_timeout_is_within_the_webhook_deadline() {
         let node = Taker::default();
-        let (address, _edge, _port) = serve(node.clone(), Arc::default()).await;
+        let (address, _handler, _port) = serve(node.clone(), Arc::default()).await;
         answer(&address, &notice()).await;
         let timeouts = node.timeouts.lock();
         assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_ANSWER_WITHIN), "{timeouts:?}");
     }
 
     #[tokio::test]
-    async fn while_notices_are_turned_away_new_orders_are_too() {
+    async fn shedding_notifications_also_sheds_new_orders() {
         let metrics = Arc::<NoticeMetrics>::default();
-        let (address, edge, _port) = serve(Taker::default(), metrics.clone()).await;
-        let mut under_way: Vec<_> = std::iter::from_fn(|| edge.room().enter(Kind::Notice)).collect();
-        assert_eq!(under_way.len(), limits::WEBHOOK_NOTICES_MAX);
+        let (address, handler, _port) = serve(Taker::default(), metrics.clone()).await;
+        let mut permits: Vec<_> = std::iter::from_fn(|| handler.limiter().enter(Kind::Notice)).collect();
+        assert_eq!(permits.len(), limits::WEBHOOK_NOTICES_MAX);
 
         let told = answer(&address, &notice()).await;
         assert!(told.starts_with("HTTP/1.1 503 ") && told.contains("retry-after: 1"), "{told}");
@@ -370,20 +375,20 @@ mod tests {
         let error = &told["error"];
         assert_eq!((&error["reason"], &error["metadata"]["effect"]), (&"OVERLOADED".into(), &"retry".into()), "{told}");
         assert_eq!(metrics.turned_away.get(), 1);
-        assert_eq!(orders_turned_away(&edge).await, [true; 3]);
+        assert_eq!(orders_shed(&handler).await, [true; 3]);
 
-        under_way.pop();
-        assert_eq!(orders_turned_away(&edge).await, [false; 3]);
-        assert!(!answer(&address, &notice()).await.contains("OVERLOADED"), "there is room for one");
+        permits.pop();
+        assert_eq!(orders_shed(&handler).await, [false; 3]);
+        assert!(!answer(&address, &notice()).await.contains("OVERLOADED"), "one permit is free");
     }
 
     #[tokio::test]
-    async fn half_a_notice_that_is_given_up_for_another_is_told_to_come_again() {
+    async fn evicted_partial_request_gets_503() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let take = |body: Body| async {
-            let taken = take_in(body, Instant::now() + LONG, |_| panic!("half of it is read")).await;
-            taken.expect_err("it did not come whole").response()
+            let taken = take_in(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
+            taken.expect_err("the body is incomplete").response()
         };
         let bounds = connections::Bounds { connections_max: 1, kept_for: Duration::from_millis(50), ..connections::BOUNDS };
         let (_port, stop) = watch::channel(false);

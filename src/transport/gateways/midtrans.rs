@@ -1,21 +1,27 @@
-//! Midtrans: HTTP(S) notification (docs.midtrans.com, "Handle after payment: HTTP notification").
+//! Midtrans notifications (docs.midtrans.com, "Handle after payment: HTTP notification").
 //!
-//! `signature_key` in the body is the hexadecimal SHA-512 of `order_id`, `status_code`, `gross_amount` as it stands, and the
-//! merchant's server key, one behind the other. It covers neither `transaction_status` nor `transaction_id`. Therefore:
-//! - Paid is what has `status_code` 200 *and* says settlement, or capture that the fraud check accepted: a signed notice of a
-//!   payment that is pending (201) or denied (202) cannot be made one of a paid one. Of cards this is not enough: Midtrans signs
-//!   `authorize` and `cancel` with 200, too, and who holds such a notice can say settlement in it. Only its GET Status tells
-//!   (`now`). Where it is not asked, let nobody but Midtrans' own addresses reach the port.
-//! - The payment's id in the ledger is Midtrans' `order_id`, unique for each charge and signed: whoever sends a signed notice again
-//!   under another `transaction_id` repeats the same payment and makes no second one.
-//! - The fields are joined without anything between them, so that a signed notice can be cut into other fields: a longer
-//!   `order_id`, a shorter `gross_amount`. What comes of that names no order of ours (`our_order`); before a refund of a *foreign*
-//!   order is paid out, ask Midtrans for its status.
+//! `signature_key` in the body is the hexadecimal SHA-512 of `order_id`, `status_code`, the
+//! verbatim `gross_amount` and the merchant's server key, concatenated. It covers neither
+//! `transaction_status` nor `transaction_id`. Therefore:
+//! - A charge is paid only if `status_code` is 200 *and* its status is settlement, or capture
+//!   accepted by the fraud check. A signed notification of a pending (201) or denied (202) payment
+//!   then cannot be turned into a paid one. For cards this is not enough: Midtrans also signs
+//!   `authorize` and `cancel` with 200, so an attacker who has such a notification can change its
+//!   status to settlement. Only GET Status (`midtrans_status`) detects that. Without it, allow only
+//!   Midtrans' own addresses to reach the port.
+//! - The payment's id in the ledger is Midtrans' `order_id`, which is signed and unique for each
+//!   charge. Resending a signed notification with another `transaction_id` replays the same payment
+//!   and does not create a second one.
+//! - The fields are concatenated without a separator, so a signed notification can be split
+//!   differently, into a longer `order_id` and a shorter `gross_amount`. The result never names one
+//!   of our orders (see `fields`). Before paying out a refund for a *foreign* order, check its
+//!   status with Midtrans.
 //!
-//! Notices overtake each other, and a charge that was captured may be cancelled, one that was settled be denied (docs.midtrans.com,
-//! "Transaction status cycle"). What has ended is therefore looked up in the ledger. `cancel` and `deny` with 200 have taken back
-//! what was authorized or captured, also if its notice is still on its way. That one, when it comes, GET Status stops; where it is
-//! not asked, it is recorded, and the notice of the cancel, which came before, is all that tells of it.
+//! Notifications arrive out of order. A captured charge may be cancelled, and a settled one denied
+//! (docs.midtrans.com, "Transaction status cycle"). A charge that has ended is therefore looked up
+//! in the ledger. `cancel` and `deny` with code 200 reverse an authorisation or a capture, even if
+//! the notification of that is still in flight. GET Status stops such a late notification. Without
+//! GET Status it is recorded, and the earlier cancel notification is the only sign of the reversal.
 
 use std::fmt;
 
@@ -27,13 +33,13 @@ use uuid::Uuid;
 use super::fields::{Field, charge_of, check_currency, order_of, parse, read_json, record_payment};
 use super::{About, ForeignIds, Notice, Rejected, Secret, Source, Told, is_equal};
 
-/// Within which an `order_id` is unique.
+/// An `order_id` is unique across all payment methods.
 const EVERY_METHOD: &str = "";
-/// How the `order_id` begins with which the dashboard tests a notification URL: its notice is signed, says settlement, and is of no
-/// charge.
+/// Prefix of the `order_id` with which the dashboard tests a notification URL. Such a notification
+/// is signed and says settlement, but has no charge behind it.
 const TEST_PREFIX: &str = "payment_notif_test_";
 
-/// What the signature is made of: taken from the body before anything in it is believed, and used for nothing else.
+/// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
 #[derive(Deserialize)]
 struct Signed {
     #[serde(default)]
@@ -61,12 +67,14 @@ impl Status {
     }
 }
 
+/// Authenticates and parses a notification.
+///
 /// # Errors
 /// See [`Rejected`].
 pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result<Notice, Rejected> {
     let signed: Signed = parse(body)?;
     if !server_keys.iter().fold(false, |proved, key| proved | is_signed_with(&signed, key)) {
-        return Err(Rejected::Forged("signature_key is not made with a server key of this merchant"));
+        return Err(Rejected::Forged("signature_key does not match any server key of this merchant"));
     }
     let order_id = Field { name: "order_id", text: &signed.order_id };
     let mut about = About {
@@ -93,17 +101,17 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
     Ok(Notice { about, told, charge: Some(charge) })
 }
 
-/// What Midtrans knows a charge by. A merchant's id, as it is: never shown.
+/// Identifies a charge at Midtrans. It holds the raw merchant id, so it is never displayed.
 #[derive(Clone)]
 pub struct Charge {
     pub(super) order_id: String,
     gross_amount: String,
-    /// Not signed: good for nothing but to know the charge again in Midtrans' own answer.
+    /// Not signed, so it is used only to recognise the charge in Midtrans' own response.
     transaction_id: Option<String>,
 }
 
 impl Charge {
-    /// Of some methods (DANA) GET Status has another `order_id` than the notice.
+    /// For some methods (DANA), GET Status returns a different `order_id` from the notification.
     fn is(&self, current: &Current) -> bool {
         let transaction = current.status.transaction();
         self.order_id == current.order_id || (transaction.is_some() && transaction == self.transaction_id.as_deref())
@@ -116,15 +124,15 @@ impl fmt::Debug for Charge {
     }
 }
 
-/// What a charge is now, other than a notice told.
+/// Current status of a charge, which may differ from what a notification reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Now {
     Paid,
-    /// All of it.
+    /// The whole amount was reversed.
     TakenBack(String),
-    /// Or not with this amount; by what Midtrans calls it.
+    /// Not paid, or not with this amount. The text is Midtrans' status.
     NotPaid(String),
-    /// The merchant whose key was given has no such charge.
+    /// The merchant that owns the key has no such charge.
     NotThere,
 }
 
@@ -140,13 +148,14 @@ struct Current {
     status: Status,
 }
 
-/// Of what GET Status answered; none if it takes no such server key. Midtrans says that, and whatever else keeps it from telling a
-/// status, in the `status_code` of the body: the head may be 200 all the same.
+/// Parses a GET Status response. Returns `None` if Midtrans does not accept the server key.
+/// Midtrans reports that, like any other failure, in the `status_code` of the body, and the HTTP
+/// status may still be 200.
 ///
 /// # Errors
-/// It is no status.
+/// The response is not the status of this charge.
 pub(super) fn now(charge: &Charge, body: &[u8]) -> Result<Option<Now>, String> {
-    let current: Current = read_json(body).map_err(|why| format!("no status: {why}"))?;
+    let current: Current = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
     match current.status_code.as_str() {
         "200" | "201" | "202" | "407" => {}
         "401" => return Ok(None),
@@ -154,12 +163,12 @@ pub(super) fn now(charge: &Charge, body: &[u8]) -> Result<Option<Now>, String> {
         other => return Err(format!("status_code {other:?}")),
     }
     Ok(Some(match meaning(&current.status_code, &current.status) {
-        Meaning::Paid if !charge.is(&current) => return Err("the status of another charge".to_owned()),
+        Meaning::Paid if !charge.is(&current) => return Err("the response describes a different charge".to_owned()),
         Meaning::Paid if current.gross_amount != charge.gross_amount => {
             Now::NotPaid(format!("paid with gross_amount {}", current.gross_amount))
         }
         Meaning::Paid => Now::Paid,
-        // The merchant has kept the rest, which somebody has to record.
+        // The merchant kept the remainder, which an operator has to record.
         Meaning::Other(Told::Reversed(words)) if current.status.transaction_status.starts_with("partial_") => {
             Now::NotPaid(words)
         }
@@ -174,7 +183,7 @@ enum Meaning {
     Other(Told),
 }
 
-/// Of each word of the status cycle, under the code that is signed.
+/// Interprets a transaction status together with the signed status code.
 fn meaning(status_code: &str, status: &Status) -> Meaning {
     let (told, fraud) = (status.transaction_status.as_str(), status.fraud_status.as_deref());
     let words = || match fraud {
@@ -183,7 +192,7 @@ fn meaning(status_code: &str, status: &Status) -> Meaning {
     };
     Meaning::Other(match (told, status_code, fraud) {
         ("settlement", "200", None | Some("accept")) | ("capture", "200", Some("accept")) => return Meaning::Paid,
-        // Somebody has still to decide.
+        // A decision is still pending.
         ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => Told::NotYet,
         ("cancel" | "deny", "200", _) | ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => {
             Told::Reversed(words())
@@ -213,7 +222,7 @@ mod tests {
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
     /// Made with Python: `hashlib.sha512((ORDER + "200" + "20000.00" + KEY).encode()).hexdigest()`.
     const SIGNATURE: &str = "d5f59bd4486b847c3dbc1b8ef3ca97488b31b13ed6bf42d9aa3369826341642482f828bfcd63db840d20bed64982f4478c5e4638bb99f76f59a46046ea8718e9";
-    /// The same with "201": a payment that is pending.
+    /// The same with "201", for a pending payment.
     const SIGNATURE_PENDING: &str = "eb294054010eff0723b57b7faac488921d603377c0a55d183b2d20fd28b1173ca3f6c57475324b29f47418293f1c654a4cd46e66bca5981ba369a4a16b5f9d2e";
 
     fn body(status_code: &str, signature: &str, rest: &str) -> Vec<u8> {
@@ -233,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_settled_payment_is_recorded_under_what_is_signed() {
+    fn settled_payment_is_recorded_under_signed_fields() {
         for rest in [
             r#","transaction_status":"settlement""#,
             r#","transaction_status":"settlement","fraud_status":"accept","currency":"IDR""#,
@@ -256,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn each_word_of_the_status_cycle_has_its_meaning_under_the_code_that_is_signed() {
+    fn statuses_are_interpreted_with_the_signed_code() {
         let meant = |told: Told| match told {
             Told::Paid(_) => "paid",
             Told::NotYet => "not yet",
@@ -283,7 +292,7 @@ mod tests {
             ("partial_refund", "200", None, "reversed"),
             ("chargeback", "200", None, "reversed"),
             ("partial_chargeback", "200", None, "reversed"),
-            // A paid one under a code that was signed for another, or that the fraud check did not accept.
+            // A paid status with a code signed for another status, or without fraud acceptance.
             ("settlement", "201", Some("accept"), "unknown"),
             ("settlement", "202", None, "unknown"),
             ("settlement", "200", Some("deny"), "unknown"),
@@ -300,13 +309,13 @@ mod tests {
     }
 
     #[test]
-    fn a_signed_notice_of_a_pending_payment_pays_nothing_whatever_its_unsigned_part_says() {
+    fn pending_signature_cannot_pay() {
         let altered = body("201", SIGNATURE_PENDING, r#","transaction_status":"settlement","fraud_status":"accept""#);
         assert!(matches!(read(&altered, &keys()).unwrap().told, Told::Unknown(_)));
     }
 
     #[test]
-    fn a_phone_number_of_another_system_is_in_no_name_of_its_payment() {
+    fn foreign_phone_number_is_not_exposed() {
         let phone = "081234567890";
         let signature = hex::encode(Sha512::digest(format!("{phone}20020000.00{KEY}")));
         let notice = serde_json::json!({
@@ -318,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_signed_field_or_another_key_is_a_forgery() {
+    fn altered_field_or_wrong_key_is_forged() {
         let paid = r#","transaction_status":"settlement""#;
         let genuine = String::from_utf8(body("200", SIGNATURE, paid)).unwrap();
         let altered = [
@@ -340,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_notice_or_one_that_says_a_field_twice_is_malformed() {
+    fn truncated_body_or_duplicate_field_is_malformed() {
         let genuine = body("200", SIGNATURE, r#","transaction_status":"settlement""#);
         for length in [0, 1, genuine.len() / 2, genuine.len() - 1] {
             assert!(matches!(read(&genuine[..length], &keys()), Err(Rejected::Malformed(_))), "{length} bytes");
@@ -354,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signed_notice_that_is_cut_otherwise_pays_no_order_of_ours() {
+    fn resplit_signed_fields_do_not_pay_our_order() {
         let cut = |order_id: &str, status_code: &str, gross_amount: &str| {
             let digest = Sha512::digest(format!("{order_id}{status_code}{gross_amount}{KEY}"));
             let signature = hex::encode(digest);
@@ -373,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_charge_is_now_is_believed_only_of_this_charge_and_this_amount() {
+    fn current_status_must_match_charge_and_amount() {
         let charge = Charge { order_id: ORDER.to_owned(), gross_amount: "20000.00".to_owned(), transaction_id: None };
         let answer = |order_id: &str, status_code: &str, gross_amount: &str, status: &str| {
             let body = serde_json::json!({

@@ -1,7 +1,11 @@
-//! Midtrans' GET Status (docs.midtrans.com, "GET Status API Requests"): what a charge is now, asked of Midtrans itself before its money is
-//! recorded. A notice's signature covers neither its status nor when it was sent; this answer has both.
+//! Client for Midtrans' GET Status (docs.midtrans.com, "GET Status API Requests").
 //!
-//! In plain HTTP, to a proxy on this machine that speaks TLS to `api.midtrans.com`: a node has no TLS of its own yet.
+//! It fetches a charge's current status from Midtrans before the payment is recorded. A
+//! notification's signature covers neither its status nor when it was sent, whereas this response
+//! is authoritative and current.
+//!
+//! A node has no TLS yet, so it sends plain HTTP to a local proxy that speaks TLS to
+//! `api.midtrans.com`.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -18,12 +22,12 @@ use super::midtrans::{Charge, Now};
 use super::{Secret, midtrans};
 use crate::limits::{MIDTRANS_STATUS_WITHIN, WEBHOOK_BODY_BYTES_MAX};
 
-/// All but what stands for itself in a path.
+/// Every character except those that are unreserved in a URL path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-/// Where it is asked.
+/// Client of one GET Status endpoint.
 pub(super) struct MidtransStatus {
     /// `host:port`.
     address: String,
@@ -34,15 +38,15 @@ impl MidtransStatus {
         Self { address }
     }
 
-    /// With one server key after the other until Midtrans knows the charge: while one replaces the other, it may take only one, and
-    /// the other's merchant may be another account.
+    /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
+    /// accept only one key, and the keys may belong to different merchant accounts.
     ///
     /// # Errors
-    /// Nobody knows: ask later.
+    /// The status is unknown: retry later.
     pub(super) async fn ask(&self, charge: &Charge, server_keys: &[Secret], deadline: Instant) -> Result<Now, String> {
         let deadline = deadline.min(Instant::now() + MIDTRANS_STATUS_WITHIN);
-        let unknown = |why: &dyn std::fmt::Display| format!("GET Status of Midtrans at {}: {why}", self.address);
-        let mut told = Err(unknown(&"no server key is taken"));
+        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.address);
+        let mut told = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(charge, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
@@ -51,7 +55,7 @@ impl MidtransStatus {
                 }
                 Ok(Ok((status, _))) => return Err(unknown(&status)),
                 Ok(Err(error)) => return Err(unknown(&error)),
-                Err(_) => return Err(unknown(&format_args!("no answer within {MIDTRANS_STATUS_WITHIN:?}"))),
+                Err(_) => return Err(unknown(&format_args!("no response within {MIDTRANS_STATUS_WITHIN:?}"))),
             };
             match now {
                 None => {}

@@ -1,13 +1,15 @@
-//! Payment gateways' notices over HTTP ([`http`]): who says that money came, and is it them?
+//! Webhook notifications from payment gateways, received over [`http`].
 //!
-//! One file per gateway turns the raw bytes of a notice into a [`Notice`]: it proves the origin first and understands the rest
-//! afterwards. What a payment means is the ledger's affair: a notice becomes the same `RecordPayment` that a gRPC call makes.
+//! One file per gateway turns a raw request into a [`Notice`]. It authenticates the sender first
+//! and interprets the rest afterwards. The ledger decides what a payment means: a notification
+//! becomes the same `RecordPayment` command as a gRPC call.
 //!
-//! Money is never dropped. A payment for an order that is none of ours is recorded all the same, under an id that no buyer can
-//! have made ([`ForeignIds`]), and is a refund due. What we have no word for is not taken: the gateway sends it again, and
-//! somebody has time to look.
+//! Money is never dropped. A payment for another system's order is still recorded, under an id that
+//! no buyer can have chosen ([`ForeignIds`]), and becomes a refund due. A notification with an
+//! unrecognised status is not acknowledged, so the gateway resends it and an operator has time to
+//! investigate.
 //!
-//! Not here: payouts.
+//! Payouts are out of scope.
 
 mod connections;
 mod fields;
@@ -25,51 +27,52 @@ use crate::transport::errors::Failure;
 
 pub use fields::ForeignIds;
 
-/// What a gateway told, once it was proved to be the gateway.
+/// Authenticated notification from a gateway.
 #[derive(Debug, Clone)]
 pub struct Notice {
     pub about: About,
     pub told: Told,
-    /// What its gateway can be asked by whether it is still so.
+    /// Identifies the charge when asking the gateway for its current status.
     pub charge: Option<midtrans::Charge>,
 }
 
-/// What a notice is about, in the names that the ledger has or would have for it: short, and never somebody's number.
+/// Ids that the ledger has, or would have, for the subject of a notification. They are short and
+/// never contain personal numbers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct About {
     pub payment: Option<PaymentName>,
     pub order: Option<OrderId>,
-    /// The gateway's own id, where it is neither of those: what its dashboard finds the payment by.
+    /// The gateway's own id, if it is neither of the above. Its dashboard finds the payment by it.
     pub transaction: Option<uuid::Uuid>,
 }
 
-/// What a gateway told of it; texts are the gateway's words.
+/// Payment status that a gateway reported. The strings are in the gateway's own terms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Told {
-    /// A `RecordPayment`.
+    /// Paid. Holds the `RecordPayment` command.
     Paid(Command),
-    /// It may yet be paid, or was only to try whether notices arrive.
+    /// Still pending, or only a test of the webhook URL.
     NotYet,
-    /// It is not paid. Whether it was before, the ledger knows.
+    /// Ended unpaid. The ledger knows whether it was paid earlier.
     Ended(String),
-    /// The gateway took money back from the merchant. The ledger has no command for it.
+    /// The gateway took the money back from the merchant. The ledger has no command for that.
     Reversed(String),
-    /// Something that we have no word for.
+    /// An unrecognised status.
     Unknown(String),
 }
 
-/// Why a notice is not believed, or not understood.
+/// Reason why a notification failed authentication or parsing.
 #[derive(Debug, Clone)]
 pub enum Rejected {
     Forged(&'static str),
-    /// Whoever sent it.
+    /// Invalid, and from an unauthenticated sender.
     Malformed(Failure),
-    /// The gateway sent it, and money may have come: somebody has to look.
+    /// Authentic but invalid. Money may have arrived, so an operator has to investigate.
     Unusable(Failure, Box<About>),
 }
 
 impl Rejected {
-    /// Of a notice whose origin is proved.
+    /// Reclassifies an error in a notification that has been authenticated.
     fn of_proved(self, about: About) -> Self {
         match self {
             Self::Malformed(failure) => Self::Unusable(failure, Box::new(about)),
@@ -82,7 +85,8 @@ fn malformed(field: &str, limit: impl fmt::Display) -> Rejected {
     Rejected::Malformed(Failure::invalid(field, limit))
 }
 
-/// What a gateway proves itself with. Compared in constant time: over digests, so that neither how much fits nor a length shows.
+/// Secret that authenticates a gateway. It is compared in constant time and by digest, so timing
+/// reveals neither a matching prefix nor its length.
 #[derive(Clone)]
 pub struct Secret(String);
 
@@ -97,19 +101,20 @@ impl Secret {
     }
 }
 
-/// Never shown.
+/// Redacts the secret.
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Secret(…)")
     }
 }
 
-/// The equality of `blake3::Hash` takes the same time wherever two differ.
+/// Compares in constant time, which the equality of `blake3::Hash` guarantees.
 fn is_equal(given: &[u8], expected: &[u8]) -> bool {
     blake3::hash(given) == blake3::hash(expected)
 }
 
-/// The active secrets of each gateway; a gateway without one is not listened to. Two are active while one replaces the other.
+/// Active secrets of each gateway. A gateway without one is disabled. Two are active during a
+/// rotation.
 #[derive(Debug, Clone, Default)]
 pub struct Secrets {
     /// Server keys.
@@ -125,11 +130,11 @@ impl Secrets {
     }
 }
 
-/// Which gateways are listened to, and which are asked back.
+/// Gateway settings: which are accepted, and which are asked for confirmation.
 #[derive(Debug, Clone, Default)]
 pub struct Gateways {
     pub secrets: Secrets,
-    /// `host:port` at which GET Status of Midtrans is asked before its money is recorded.
+    /// `host:port` of Midtrans' GET Status, which is queried before a payment is recorded.
     pub midtrans_status: Option<String>,
 }
 
@@ -142,7 +147,7 @@ pub enum Source {
 impl Source {
     pub const ALL: [Self; 2] = [Self::Midtrans, Self::Xendit];
 
-    /// In the path, and of the payments in the ledger.
+    /// Returns the name used in the URL path and in the ledger's payment names.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -152,10 +157,10 @@ impl Source {
     }
 }
 
-/// What stands for the name of a gateway that is none of [`Source`].
+/// Label for a gateway that is not a [`Source`].
 pub const OTHER_GATEWAY: &str = "other";
 
-/// What became of a notice.
+/// Result of handling a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     Recorded,
@@ -210,16 +215,16 @@ impl Outcome {
     }
 }
 
-/// Since the node started.
+/// Webhook counters since the node started.
 #[derive(Debug, Default)]
 pub struct NoticeMetrics {
-    /// By gateway and outcome.
+    /// Notifications by gateway and outcome.
     notices: [[Counter; Outcome::ALL.len()]; Source::ALL.len()],
-    /// To a path that is none of a gateway's: [`Outcome::NotConfigured`], too, of [`OTHER_GATEWAY`].
+    /// Requests to an unknown path, reported as [`Outcome::NotConfigured`] of [`OTHER_GATEWAY`].
     pub elsewhere: Counter,
-    /// Genuine notices that were told to come again because too many were under way.
+    /// Authentic notifications that were shed because too many were in flight.
     pub turned_away: Counter,
-    /// Connections that were waited for no longer, while all places were taken.
+    /// Idle or slow connections that were closed because the port was full.
     pub made_room: Counter,
 }
 
@@ -235,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_is_never_shown() {
+    fn debug_output_redacts_secrets() {
         assert!(!format!("{:?}", Secrets { midtrans: vec![Secret::new("hush")], xendit: Vec::new() }).contains("hush"));
     }
 }

@@ -1,4 +1,4 @@
-//! What a gateway is answered, and what the log keeps of a notice that needs somebody.
+//! HTTP response to a webhook notification, and the log line of one that needs review.
 
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -13,11 +13,12 @@ use crate::transport::wire;
 
 pub(super) struct Answer {
     pub(super) outcome: Outcome,
-    /// For people, if it is no success. It may quote the notice: never longer than the limit.
+    /// Human-readable text, unless it is a success. It may quote the notification, so it is
+    /// truncated.
     message: Option<String>,
-    /// Of a notice whose origin is proved.
+    /// Set only for an authenticated notification.
     about: About,
-    /// Another member of the answer, by its name.
+    /// Name and value of one additional member of the JSON body.
     more: Option<(&'static str, Value)>,
 }
 
@@ -32,7 +33,7 @@ impl Answer {
         Self { more, ..Self::new(outcome, Some(failure.message)) }
     }
 
-    /// The payment is in the ledger.
+    /// Builds the response for a payment that is in the ledger.
     pub(super) fn of_payment(payment: &PaymentOutcome, reply: &Reply, term: u64) -> Self {
         let outcome = match payment {
             _ if reply.replayed => Outcome::Replayed,
@@ -50,16 +51,18 @@ impl Answer {
         Self { about, ..self }
     }
 
-    /// With the ledger's names, by which an operator finds the payment here and at the gateway; nothing else of the notice's ids.
+    /// Logs the outcome with the ledger's ids, by which an operator finds the payment here and at
+    /// the gateway. No other id from the notification is logged.
     pub(super) fn log(&self, gateway: &str) {
         let outcome = self.outcome.name();
         let told = self.message.as_deref().unwrap_or_default();
         match (self.outcome, self.about == About::default()) {
             (Outcome::Recorded | Outcome::Replayed | Outcome::Ignored, _) => {}
-            // Anyone can send these, and half a notice: the metric counts them, the log is not theirs to fill.
+            // Any sender can cause these, including by a partial request. The metric counts them,
+            // and debug level keeps them from flooding the log.
             (Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured, _)
             | (Outcome::Unavailable, true) => {
-                tracing::debug!(event = "webhook_notice", gateway, outcome, "a notice: {told}");
+                tracing::debug!(event = "webhook_notice", gateway, outcome, "webhook notification: {told}");
             }
             _ => {
                 let About { payment, order, transaction } = &self.about;
@@ -70,7 +73,7 @@ impl Answer {
                     payment = payment.as_ref().map(tracing::field::display),
                     order = order.as_ref().map(tracing::field::display),
                     transaction = transaction.as_ref().map(tracing::field::display),
-                    "a gateway's notice: {told}"
+                    "webhook notification: {told}"
                 );
             }
         }

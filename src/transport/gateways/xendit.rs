@@ -1,9 +1,10 @@
-//! Xendit: callbacks of invoices, virtual accounts, wallets and QR codes, and payment events (docs.xendit.co, "Webhooks").
+//! Xendit webhooks: callbacks for invoices, virtual accounts, wallets and QR codes, and payment
+//! events (docs.xendit.co, "Webhooks").
 //!
-//! The header `x-callback-token` is a fixed word of the account. It proves who sends, and nothing about the body: keep the port
-//! away from the public network but for Xendit's addresses, behind TLS.
+//! The `x-callback-token` header is a static secret of the account. It authenticates the sender but
+//! not the body, so put the port behind TLS and allow only Xendit's addresses to reach it.
 //!
-//! | form | known by | payment | order | amount |
+//! | format | recognised by | payment | order | amount |
 //! |---|---|---|---|---|
 //! | invoice | no `event` | `id` | `external_id` | `paid_amount`, else `amount` |
 //! | fixed virtual account, paid | `callback_virtual_account_id` | `payment_id` | `external_id` | `amount` |
@@ -14,11 +15,13 @@
 //! | `ewallet.capture` | `data` | `data.id` | `data.reference_id` | `data.capture_amount` |
 //! | `payment.succeeded`, `payment.capture` | `data` | `data.payment_id`, else `data.id` | `data.reference_id` | the sum of `data.captures`, else `data.amount`, else `data.request_amount` |
 //!
-//! What came counts, never what was asked for: `request_amount` only of a payment that is captured by itself, whole, whose event
-//! has no other amount. Any other form is unknown, and sent again until somebody has looked.
+//! The amount is what was received, never what was requested. `request_amount` is used only for a
+//! payment that is captured automatically and in full, and whose event has no other amount. Any
+//! other format is unknown, and Xendit resends it until an operator has investigated.
 //!
-//! An invoice is told twice, as PAID and as SETTLED: its id makes one payment of both. Subscribe to one form for one charge: two
-//! carry different ids, and the second would look like a second payment, which is owed back.
+//! An invoice is reported twice, as PAID and as SETTLED, and its id makes both the same payment.
+//! Subscribe to only one format for a charge. Two formats carry different ids, so the second would
+//! look like another payment and become a refund due.
 
 use serde::Deserialize;
 
@@ -30,12 +33,12 @@ use crate::domain::{Command, OrderId, PaymentName};
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
 
-/// What tells that a payment was made. A refund says SUCCEEDED, too.
+/// Events that report a completed payment. The status is not enough: a refund also says SUCCEEDED.
 const PAID_EVENTS: [&str; 4] = ["payment.succeeded", "payment.capture", "ewallet.capture", "qr.payment"];
-/// What tells of one that is not, or not yet.
+/// Events that report a failed or pending payment.
 const UNPAID_EVENTS: [&str; 5] =
     ["payment.pending", "payment.failed", "payment.failure", "payment.authorization", "payment.awaiting_capture"];
-/// Whose callbacks have no id of the gateway's own.
+/// Wallets whose callbacks have no gateway id.
 const WALLETS: [&str; 3] = ["DANA", "LINKAJA", "OVO"];
 
 #[derive(Deserialize)]
@@ -44,7 +47,7 @@ struct Envelope {
     data: Option<Fields>,
 }
 
-/// Of a callback, or of the `data` of an event: whatever some form has.
+/// Union of the fields of all formats, either of a callback or of an event's `data`.
 #[derive(Deserialize, Default)]
 struct Fields {
     #[serde(default, deserialize_with = "text_of_number")]
@@ -84,12 +87,14 @@ struct Capture {
     capture_amount: Option<String>,
 }
 
+/// Authenticates and parses a notification.
+///
 /// # Errors
 /// See [`Rejected`].
 pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &ForeignIds) -> Result<Notice, Rejected> {
     let given = token.unwrap_or_default();
     if !tokens.iter().fold(false, |proved, secret| proved | is_equal(given, secret.as_str().as_bytes())) {
-        return Err(Rejected::Forged("x-callback-token is not one of this account"));
+        return Err(Rejected::Forged("x-callback-token does not match any token of this account"));
     }
     let unread = |why: Rejected| why.of_proved(About::default());
     let envelope: Envelope = parse(body).map_err(unread)?;
@@ -103,20 +108,20 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
     Ok(Notice { about, told, charge: None })
 }
 
-/// A notice, its form understood.
+/// Notification whose format has been recognised.
 struct Form<'a> {
     payment: Payment<'a>,
     order: Field<'a>,
-    /// The name of the field, and what came.
+    /// Name of the amount field, and the amount received.
     amount: (&'static str, Result<String, Rejected>),
     currency: Option<&'a str>,
     stage: Stage,
 }
 
-/// What makes the name of a payment.
+/// Source of a payment's name.
 enum Payment<'a> {
     Id(Field<'a>),
-    /// The wallet, and the merchant's id: unique in the wallet.
+    /// The wallet and the merchant's id, which is unique within that wallet.
     Charge(&'static str, Field<'a>),
 }
 
@@ -139,7 +144,7 @@ impl Form<'_> {
 
     fn about(&self, foreign: &ForeignIds) -> About {
         let order = match self.stage {
-            // A refund's reference is the refund's own.
+            // A refund's reference identifies the refund, not the order.
             Stage::Other(Told::Reversed(_)) => our_order(self.order.text),
             _ => self.order(foreign).ok(),
         };
@@ -192,7 +197,7 @@ fn wallet_of(callback: &Fields) -> Option<&'static str> {
 
 fn event_form<'a>(event: &'a str, data: &'a Fields) -> Form<'a> {
     let stage = event_stage(event, data.status.as_deref());
-    // A refund has an id of its own, and names the payment by one of these.
+    // A refund has its own id, and refers to the payment by one of these fields.
     let refunded = match stage {
         Stage::Other(Told::Reversed(_)) => data.invoice_id.as_ref().or(data.payment_request_id.as_ref()),
         _ => None,
@@ -224,7 +229,7 @@ fn sum_of(captures: &[Capture]) -> Result<String, Rejected> {
     const NAME: &str = "data.captures";
     let add = |sum: i64, capture: &Capture| {
         let amount = whole_rupiah(Field::new(NAME, capture.capture_amount.as_ref()))?;
-        sum.checked_add(amount).ok_or_else(|| malformed(NAME, "are too large together"))
+        sum.checked_add(amount).ok_or_else(|| malformed(NAME, "have a sum that is too large"))
     };
     captures.iter().try_fold(0, add).map(|sum| sum.to_string())
 }
@@ -249,7 +254,7 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     Stage::Other(told)
 }
 
-/// `refund.succeeded`, disputes of cards, and a wallet's void. What failed took nothing.
+/// Matches `refund.succeeded`, card disputes and wallet voids. A failed one reversed nothing.
 fn is_reversal(event: &str) -> bool {
     ["refund.", "dispute.", "chargeback.", "ewallet.void"].iter().any(|kind| event.starts_with(kind))
         && !event.ends_with(".failed")
@@ -303,7 +308,7 @@ mod tests {
         }
     }
 
-    /// Why a genuine notice is not taken.
+    /// Returns the error message for an authentic but unusable notification.
     fn unusable(body: &str) -> String {
         match read_with("token", body) {
             Err(Rejected::Unusable(failure, _)) => failure.message,
@@ -329,17 +334,17 @@ mod tests {
     }
 
     #[test]
-    fn an_invoice_that_is_paid_and_then_settled_is_one_payment() {
+    fn paid_and_settled_invoice_is_one_payment() {
         let of_invoice = ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
         for status in ["PAID", "SETTLED"] {
             let invoice = with(with(invoice(status), "paid_amount", json!(20_000)), "currency", json!("IDR"));
             assert_eq!(paid(&with(invoice, "ewallet_type", json!("OVO"))), of_invoice, "whatever it was paid with");
         }
-        assert_eq!(paid(&with(invoice("PAID"), "paid_amount", json!(15_000))).2, 15_000, "what came counts");
+        assert_eq!(paid(&with(invoice("PAID"), "paid_amount", json!(15_000))).2, 15_000, "the amount received counts");
     }
 
     #[test]
-    fn each_documented_form_of_a_paid_charge_is_read() {
+    fn parses_every_documented_paid_format() {
         let ours = |payment: &str| (format!("xendit/{payment}"), ORDER.to_owned(), 20_000);
         let dana = json!({"external_id": ORDER, "amount": 20_000, "payment_status": "PAID", "ewallet_type": "DANA"});
         assert_eq!(paid(&dana), ours(&format!("DANA-{ORDER}")));
@@ -373,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_counts_and_not_what_was_asked_for() {
+    fn amount_is_received_amount_not_requested_amount() {
         let amount = |data: &Value| paid(&event("payment.capture", data)).2;
         let captures = |amounts: &[u64]| {
             let captures: Vec<Value> = amounts.iter().map(|amount| json!({"capture_amount": amount})).collect();
@@ -392,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn each_word_has_its_meaning_and_one_that_we_do_not_know_is_unknown() {
+    fn statuses_are_classified() {
         let meant = |body: &Value| match told(body) {
             Told::Paid(_) => "paid",
             Told::NotYet => "not yet",
@@ -428,12 +433,12 @@ mod tests {
         let dana = json!({"external_id": ORDER, "amount": 20_000, "payment_status": "EXPIRED", "ewallet_type": "DANA"});
         assert_eq!(meant(&dana), "ended");
         let created = json!({"id": "57fb4df9", "external_id": ORDER, "account_number": "8808", "status": "ACTIVE"});
-        assert_eq!(meant(&created), "unknown", "a virtual account that is there is no money");
+        assert_eq!(meant(&created), "unknown", "creating a virtual account is not a payment");
         assert_eq!(meant(&json!({})), "unknown");
     }
 
     #[test]
-    fn a_notice_that_pays_nothing_says_what_it_is_about() {
+    fn unpaid_notification_carries_its_ids() {
         let about = |body: &Value| read_with("token", &body.to_string()).unwrap().about;
         let shown =
             |about: &About| (about.payment.as_ref().map(ToString::to_string), about.order.map(|order| order.to_string()));
@@ -444,11 +449,11 @@ mod tests {
         let refund = json!({"id": "rfd-1", "invoice_id": "inv-1", "reference_id": "refund-17", "status": "SUCCEEDED"});
         assert_eq!(shown(&about(&event("refund.succeeded", &refund))), (Some("xendit/inv-1".to_owned()), None));
         let foreign = json!({"external_id": "081234567890", "amount": 1, "payment_status": "PAID", "ewallet_type": "DANA"});
-        assert!(!format!("{:?}", about(&foreign)).contains("0812"), "a number of somebody's is in no name");
+        assert!(!format!("{:?}", about(&foreign)).contains("0812"), "no id contains a personal number");
     }
 
     #[test]
-    fn without_an_active_token_nothing_is_read() {
+    fn inactive_token_is_forged() {
         for token in ["", "tok", "tokens", "TOKEN"] {
             assert!(matches!(read_with(token, "no JSON"), Err(Rejected::Forged(_))), "{token}");
         }
@@ -459,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lacks_an_id_an_order_or_an_amount_names_it() {
+    fn missing_or_invalid_field_is_named() {
         let invoice = |rest: &str| format!(r#"{{"status":"PAID",{rest}}}"#);
         for (body, field) in [
             (invoice(&format!(r#""external_id":"{ORDER}","amount":1"#)), "id"),

@@ -1,9 +1,10 @@
-//! Threads that read the ledger for calls.
+//! Thread pool for ledger reads.
 //!
-//! A point read from RocksDB takes microseconds from memory and milliseconds from a disk that stalls: a few of the latter on the
-//! async workers would stop every call of the node, heartbeats included. These threads are few, their queue is bounded, and a
-//! thread that is awake takes the next read without being woken, which `spawn_blocking` (a thread for each waiting read, up to
-//! 512) does not give.
+//! A RocksDB point read takes microseconds from memory, but milliseconds from a stalling disk. A
+//! few slow reads on the async workers would block every call on the node, including heartbeats.
+//! This pool has few threads and a bounded queue, and a running thread takes the next read without
+//! a wake-up. `spawn_blocking` offers none of that: it starts a thread for each waiting read, up to
+//! 512.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -16,27 +17,27 @@ use crate::limits;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Why a read has no result.
+/// Reason why a read produced no result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotRun {
-    #[error("too many reads are waiting already")]
+    #[error("too many reads are queued")]
     Overloaded,
-    /// A bug of ours, or a store in a state that cannot be: the node cannot go on.
+    /// A bug, or a store in an impossible state. The node cannot continue.
     #[error("a read of the ledger panicked")]
     Panicked,
 }
 
-/// Cheap to clone; the threads end with the last clone.
+/// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
 pub struct ReadThreads {
     jobs: SyncSender<Job>,
     history: Arc<Semaphore>,
-    room: Arc<Semaphore>,
+    queue_slots: Arc<Semaphore>,
 }
 
 impl ReadThreads {
     /// # Errors
-    /// The operating system gives no thread.
+    /// A thread could not be spawned.
     pub fn start() -> std::io::Result<Self> {
         let (jobs, waiting) = sync_channel::<Job>(limits::READS_WAITING_MAX);
         let waiting = Arc::new(Mutex::new(waiting));
@@ -47,49 +48,51 @@ impl ReadThreads {
         Ok(Self {
             jobs,
             history: Arc::new(Semaphore::new(limits::HISTORY_READ_THREADS)),
-            room: Arc::new(Semaphore::new(limits::READS_WAITING_MAX)),
+            queue_slots: Arc::new(Semaphore::new(limits::READS_WAITING_MAX)),
         })
     }
 
-    /// The next read is turned away.
+    /// Returns whether the next read would be shed.
     #[must_use]
     pub fn is_full(&self) -> bool {
-        self.room.available_permits() == 0
+        self.queue_slots.available_permits() == 0
     }
 
-    /// Runs `read` on one of the threads. Whoever stops waiting does not stop it.
+    /// Runs `read` on one of the threads. Dropping the future does not cancel it.
     ///
     /// # Errors
     /// See [`NotRun`].
     pub async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, NotRun> {
-        let place = self.room.clone().try_acquire_owned().map_err(|_| NotRun::Overloaded)?;
-        let (done, answer) = oneshot::channel();
+        let slot = self.queue_slots.clone().try_acquire_owned().map_err(|_| NotRun::Overloaded)?;
+        let (done, result) = oneshot::channel();
         let job: Job = Box::new(move || {
-            drop(place);
-            // A caller that hung up does not need the answer.
+            drop(slot);
+            // A caller that has gone away does not need the result.
             drop(done.send(read()));
         });
         self.jobs.try_send(job).map_err(|_| NotRun::Overloaded)?;
-        answer.await.map_err(|_| NotRun::Panicked)
+        result.await.map_err(|_| NotRun::Panicked)
     }
 
-    /// The same, of a page of history: in turn, on [`limits::HISTORY_READ_THREADS`] of the threads at once.
+    /// Runs the read of a history page. These queue for at most [`limits::HISTORY_READ_THREADS`] of
+    /// the threads.
     ///
     /// # Errors
     /// See [`NotRun`].
     pub async fn run_page<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, NotRun> {
-        let turn = self.history.clone().acquire_owned().await.expect("it is never closed");
-        // The turn is over when the page is read, also if its caller has stopped waiting.
+        let turn = self.history.clone().acquire_owned().await.expect("the semaphore is never closed");
+        // Hold the permit until the page has been read, even if the caller stops waiting.
         self.run(move || (read(), turn).0).await
     }
 }
 
 fn work(waiting: &Mutex<Receiver<Job>>) {
     loop {
-        // The lock is held while waiting: one thread waits for work, the others for their turn to wait.
+        // The lock is held while waiting: one thread waits for work, and the others for the lock.
         let job = waiting.lock().recv();
         let Ok(job) = job else { return };
-        // The panic is on standard error, and its caller sees that no answer comes; the thread goes on for the others.
+        // The panic is printed to standard error, and the caller sees its channel close. The thread
+        // survives to serve other reads.
         let _ = catch_unwind(AssertUnwindSafe(job));
     }
 }
@@ -101,21 +104,21 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_read_that_panics_is_told_and_leaves_the_threads_to_the_others() {
+    async fn panicking_read_is_reported_and_threads_survive() {
         let threads = ReadThreads::start().unwrap();
-        // More than there are threads.
+        // More panics than there are threads.
         for _ in 0..=limits::READ_THREADS {
-            assert_eq!(threads.run(|| panic!("as the test wants")).await, Err::<(), _>(NotRun::Panicked));
+            assert_eq!(threads.run(|| panic!("intentional test panic")).await, Err::<(), _>(NotRun::Panicked));
         }
         assert_eq!(threads.run(|| 7).await, Ok(7));
     }
 
     #[tokio::test]
-    async fn pages_of_history_that_take_long_leave_a_thread_to_the_others() {
+    async fn slow_history_pages_leave_a_thread_for_point_reads() {
         let threads = ReadThreads::start().unwrap();
         let (release, held) = std::sync::mpsc::channel::<()>();
         let held = Arc::new(Mutex::new(held));
-        // As many as there are threads, and asked for first.
+        // As many pages as there are threads, submitted first.
         let pages = (0..limits::READ_THREADS).map(|_| {
             let held = held.clone();
             threads.run_page(move || held.lock().recv().is_err())

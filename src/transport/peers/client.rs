@@ -1,10 +1,13 @@
-//! Calls to other nodes.
+//! gRPC client for calls to other nodes.
 //!
-//! One lazy connection per peer for everything that is small and urgent, one more for snapshots, so that heartbeats never queue
-//! behind them. Connections are made when they are needed and made again when they break; nothing here retries, consensus does.
+//! Each peer has one lazy connection for small, urgent messages and another for snapshots, so that
+//! heartbeats never queue behind a snapshot. Connections are opened on demand and reopened when
+//! they break. This module never retries a call; consensus does.
 //!
-//! The urgent one also counts as broken when nothing of it is taken for a second. TCP waits twice as long before each retransmission, so a
-//! peer would stay silent behind a cut for as long again as the cut has lasted; a new connection is tried twice a second.
+//! The urgent connection also counts as broken when its data goes unacknowledged for a second. TCP
+//! doubles its wait before each retransmission, so after a partition heals, a peer could stay
+//! silent for as long again as the partition lasted. A new connection is tried twice a second
+//! instead.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
@@ -39,16 +42,16 @@ use crate::transport::errors::ERROR_DOMAIN;
 
 type Client = PeerServiceClient<Channel>;
 
-/// Makes connections to the other nodes; consensus keeps them.
+/// Creates links to the other nodes. Consensus owns them.
 pub struct GrpcPeers {
     identity: ClusterIdentity,
-    /// Where peers are called that are not called where the log says: by node id, and by the address in the log for who takes a
-    /// member's place there under an id of its own.
+    /// Overrides by node id, and by the address in the log for a node that replaces a member at
+    /// that address under a new id.
     dial: Dial,
     figures: Arc<PeerFigures>,
 }
 
-/// Where this node calls peers that it does not call where the log says.
+/// Addresses at which this node calls peers instead of the addresses in the log.
 #[derive(Debug, Clone, Default)]
 pub struct Dial {
     pub by_id: HashMap<u64, String>,
@@ -82,13 +85,13 @@ impl Peers for GrpcPeers {
     }
 }
 
-/// To one peer.
+/// Link to one peer.
 #[derive(Clone)]
 pub struct GrpcPeerLink {
     identity: ClusterIdentity,
-    /// Who is called.
+    /// Id of the peer.
     node_id: u64,
-    /// Or why there can be none: the address is no address.
+    /// The client, or an error message if the address is invalid.
     urgent: Result<Client, String>,
     bulk: Result<Client, String>,
     calls: Arc<PeerCalls>,
@@ -100,12 +103,12 @@ impl GrpcPeerLink {
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
     }
 
-    /// Asks of which cluster the node is.
+    /// Asks the node which cluster it belongs to.
     pub(super) async fn identify(&self, within: Duration) -> Result<IdentifyResponse, LinkError> {
         self.call(IdentifyRequest {}, within, |mut client, request| async move { client.identify(request).await }).await
     }
 
-    /// Takes the node into a cluster, which need not be this one's yet.
+    /// Joins the node to `cluster`, which this node need not belong to yet.
     pub(super) async fn join(&self, cluster: &Cluster, within: Duration) -> Result<JoinResponse, LinkError> {
         let send = |mut client: Client, mut request: Request<JoinRequest>| {
             cluster.sign(request.metadata_mut());
@@ -114,7 +117,7 @@ impl GrpcPeerLink {
         self.call(JoinRequest {}, within, send).await
     }
 
-    /// Presents a token, before this node has an identity.
+    /// Presents a join token. This node has no identity yet.
     pub(crate) async fn admit(
         address: &str,
         request: crate::proto::raft::AdmitRequest,
@@ -123,8 +126,8 @@ impl GrpcPeerLink {
         let mut client = connect_lazily(address, None).map_err(Status::invalid_argument)?;
         let mut request = Request::new(request);
         request.set_timeout(within);
-        let answer = tokio::time::timeout(within, client.admit(request)).await;
-        Ok(answer.map_err(|_| Status::deadline_exceeded(format!("no answer within {within:?}")))??.into_inner())
+        let response = tokio::time::timeout(within, client.admit(request)).await;
+        Ok(response.map_err(|_| Status::deadline_exceeded(format!("no response within {within:?}")))??.into_inner())
     }
 
     fn signed<T>(&self, message: T) -> Request<T> {
@@ -133,7 +136,7 @@ impl GrpcPeerLink {
         request
     }
 
-    /// A call of one request and one answer.
+    /// Makes a unary call.
     async fn call<Q, A, F>(
         &self,
         request: Q,
@@ -147,20 +150,20 @@ impl GrpcPeerLink {
         let mut request = self.signed(request);
         request.set_timeout(within);
         self.calls.count(match tokio::time::timeout(within, send(client, request)).await {
-            Ok(Ok(answer)) => Ok(answer.into_inner()),
+            Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(self.failed(&status)),
-            Err(_) => Err(LinkError::NoAnswer(format!("none within {within:?}"))),
+            Err(_) => Err(LinkError::NoAnswer(format!("timed out after {within:?}"))),
         })
     }
 
-    /// Of a call that the peer did not do. What it says of this node itself is heeded.
+    /// Converts the status of a failed call, and applies any ban of this node that it carries.
     fn failed(&self, status: &Status) -> LinkError {
         self.identity.heed(status);
         link_error(status)
     }
 }
 
-/// `unacknowledged_max`: heeded on Linux.
+/// `unacknowledged_max` takes effect only on Linux.
 #[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
 fn connect_lazily(address: &str, unacknowledged_max: Option<Duration>) -> Result<Client, String> {
     let mut tcp = HttpConnector::new();
@@ -181,7 +184,8 @@ fn connect_lazily(address: &str, unacknowledged_max: Option<Duration>) -> Result
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX))
 }
 
-/// Only what is known not to have reached the peer is *unreachable*, only what the peer said in our own terms is *refused*.
+/// Classifies a failed call. It is *unreachable* only if it certainly never reached the peer, and
+/// *refused* only if the peer said so with one of our own errors.
 fn link_error(status: &Status) -> LinkError {
     let mut source = std::error::Error::source(status);
     while let Some(error) = source {
@@ -193,28 +197,28 @@ fn link_error(status: &Status) -> LinkError {
     let refused = status
         .get_details_error_info()
         .is_some_and(|info| info.domain == ERROR_DOMAIN && info.metadata.get("effect").is_some_and(|effect| effect == "none"));
-    // A node of another version without the method has not executed it either.
+    // A node of another version that lacks the method has not executed it either.
     if refused || status.code() == Code::Unimplemented {
         return LinkError::Refused(status.message().to_owned());
     }
     LinkError::NoAnswer(format!("{}: {}", status.code(), status.message()))
 }
 
-/// A request that waits for its answer.
+/// Request that is awaiting its response.
 #[derive(Debug, Clone, Copy)]
 struct Sent {
     at: Instant,
-    /// The peer has to put something on its disk.
+    /// The peer has to write entries to disk.
     has_entries: bool,
 }
 
-/// Oldest first.
+/// Requests in flight, oldest first.
 type Due = Arc<Mutex<VecDeque<Sent>>>;
 
-/// Notes when each request is handed to the connection.
+/// Request stream that records when each request is handed to the connection.
 struct Timed {
     requests: BoxStream<'static, AppendRequest>,
-    due: Due,
+    pending: Due,
 }
 
 impl Stream for Timed {
@@ -224,14 +228,14 @@ impl Stream for Timed {
         let next = ready!(self.requests.poll_next_unpin(context));
         if let Some(request) = &next {
             let sent = Sent { at: Instant::now(), has_entries: !request.entries.is_empty() };
-            self.due.lock().push_back(sent);
+            self.pending.lock().push_back(sent);
         }
         Poll::Ready(next)
     }
 }
 
-fn oldest(due: &Due) -> Option<Instant> {
-    due.lock().front().map(|sent| sent.at)
+fn oldest(pending: &Due) -> Option<Instant> {
+    pending.lock().front().map(|sent| sent.at)
 }
 
 impl PeerLink for GrpcPeerLink {
@@ -240,25 +244,25 @@ impl PeerLink for GrpcPeerLink {
     async fn append(
         &self,
         requests: BoxStream<'static, AppendRequest>,
-        answer_within: Duration,
+        timeout: Duration,
     ) -> Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError> {
         let mut client = self.urgent.clone().map_err(LinkError::Unreachable)?;
-        let due = Due::default();
-        let request = self.signed(Timed { requests, due: due.clone() });
-        let opened = tokio::time::timeout(answer_within, client.append(request)).await;
-        let answers = match opened {
+        let pending = Due::default();
+        let request = self.signed(Timed { requests, pending: pending.clone() });
+        let opened = tokio::time::timeout(timeout, client.append(request)).await;
+        let responses = match opened {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return self.calls.count(Err(self.failed(&status))),
-            Err(_) => return self.calls.count(Err(LinkError::NoAnswer(format!("none within {answer_within:?}")))),
+            Err(_) => return self.calls.count(Err(LinkError::NoAnswer(format!("timed out after {timeout:?}")))),
         };
         let calls = self.calls.clone();
-        Ok(stream::unfold(Some(answers), move |answers| {
-            let (due, calls) = (due.clone(), calls.clone());
+        Ok(stream::unfold(Some(responses), move |responses| {
+            let (pending, calls) = (pending.clone(), calls.clone());
             async move {
-                let mut answers = answers?;
-                let answer = calls.count(next_answer(&mut answers, &due, answer_within, &calls).await?);
-                let rest = answer.is_ok().then_some(answers);
-                Some((answer, rest))
+                let mut responses = responses?;
+                let response = calls.count(next_answer(&mut responses, &pending, timeout, &calls).await?);
+                let rest = response.is_ok().then_some(responses);
+                Some((response, rest))
             }
         })
         .boxed())
@@ -280,7 +284,8 @@ impl PeerLink for GrpcPeerLink {
     ) -> Result<SnapshotResponse, SnapshotSendError> {
         let mut client = self.bulk.clone().map_err(LinkError::Unreachable)?;
         let header = SnapshotHeader { vote: Some(vote), manifest: Some(snapshot.manifest().clone()) };
-        // A snapshot that cannot be read ends the stream early: the receiver sees that files are missing and refuses it.
+        // A read error ends the stream early. The receiver sees that files are missing and rejects
+        // it.
         let unread = Arc::new(Mutex::new(None));
         let found = unread.clone();
         let chunks = snapshot.chunks().scan((), move |(), chunk| {
@@ -293,9 +298,9 @@ impl PeerLink for GrpcPeerLink {
             return Err(error.into());
         }
         Ok(self.calls.count(match sent {
-            Ok(Ok(answer)) => Ok(answer.into_inner()),
+            Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(self.failed(&status)),
-            Err(_) => Err(LinkError::NoAnswer(format!("none within {within:?}"))),
+            Err(_) => Err(LinkError::NoAnswer(format!("timed out after {within:?}"))),
         })?)
     }
 
@@ -320,29 +325,30 @@ impl PeerLink for GrpcPeerLink {
     }
 }
 
-/// None at the end of the stream. While nothing is due, silence is no failure.
+/// Returns the next response, or `None` at the end of the stream. Silence is not a failure while no
+/// request is in flight.
 async fn next_answer(
-    answers: &mut Streaming<AppendResponse>,
-    due: &Due,
+    responses: &mut Streaming<AppendResponse>,
+    pending: &Due,
     within: Duration,
     calls: &PeerCalls,
 ) -> Option<Result<AppendResponse, LinkError>> {
     loop {
-        let until = oldest(due).unwrap_or_else(Instant::now) + within;
-        match tokio::time::timeout_at(until, answers.message()).await {
-            Ok(Ok(answer)) => {
-                let sent = due.lock().pop_front();
+        let until = oldest(pending).unwrap_or_else(Instant::now) + within;
+        match tokio::time::timeout_at(until, responses.message()).await {
+            Ok(Ok(response)) => {
+                let sent = pending.lock().pop_front();
                 let is_synced =
-                    matches!(&answer, Some(answer) if matches!(answer.result, Some(append_response::Result::Matched(_))));
+                    matches!(&response, Some(response) if matches!(response.result, Some(append_response::Result::Matched(_))));
                 if let Some(sent) = sent.filter(|sent| is_synced && sent.has_entries) {
                     calls.synced.record(sent.at.elapsed());
                 }
-                return answer.map(Ok);
+                return response.map(Ok);
             }
             Ok(Err(status)) => return Some(Err(link_error(&status))),
-            // The oldest may be younger than the one that this wait began with.
-            Err(_) if oldest(due).is_none_or(|sent| sent.elapsed() < within) => {}
-            Err(_) => return Some(Err(LinkError::NoAnswer(format!("none within {within:?}")))),
+            // The oldest request in flight may have been sent after this wait began.
+            Err(_) if oldest(pending).is_none_or(|sent| sent.elapsed() < within) => {}
+            Err(_) => return Some(Err(LinkError::NoAnswer(format!("timed out after {within:?}")))),
         }
     }
 }
@@ -353,7 +359,7 @@ mod tests {
     use crate::transport::errors::{Effect, Failure, Reason};
 
     #[test]
-    fn refused_is_what_the_peer_says_in_our_own_terms_and_nothing_else() {
+    fn only_our_own_errors_count_as_refused() {
         for reason in Reason::ALL.iter().copied() {
             let told = link_error(&Failure::new(reason, "why").status());
             let is_refused = told == LinkError::Refused("why".to_owned());
@@ -361,15 +367,15 @@ mod tests {
         }
         assert!(matches!(link_error(&Status::unimplemented("older")), LinkError::Refused(_)));
         for code in [Code::Unavailable, Code::Cancelled, Code::Internal, Code::FailedPrecondition, Code::PermissionDenied] {
-            assert!(matches!(link_error(&Status::new(code, "bare")), LinkError::NoAnswer(_)), "{code}: not our own words");
+            assert!(matches!(link_error(&Status::new(code, "bare")), LinkError::NoAnswer(_)), "{code}: not one of our errors");
         }
     }
 
     #[tokio::test]
-    async fn unreachable_is_what_was_never_sent() {
+    async fn connect_failure_is_unreachable() {
         let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
         let mut client = connect_lazily(&closed.to_string(), None).expect("an address");
-        let status = client.vote(VoteRequest::default()).await.expect_err("nobody listens");
+        let status = client.vote(VoteRequest::default()).await.expect_err("the port is closed");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }
 }

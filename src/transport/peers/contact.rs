@@ -1,5 +1,5 @@
-//! What a node asks of others before it takes part: for an id, by a token; and whether its disk is what its configuration takes it
-//! for.
+//! Start-up calls to other nodes: obtaining a node id with a join token, and checking that the data
+//! directory matches the configuration.
 
 use tokio::time::sleep;
 use tonic::Status;
@@ -14,18 +14,18 @@ use crate::storage::LedgerMeta;
 use crate::storage::data_dir::NodeIdentity;
 use crate::transport::errors::{Effect, Reason};
 
-/// Where a new node is reached.
+/// Addresses at which a new node can be reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReachedAt {
     pub peer: String,
     pub client: String,
 }
 
-/// Asks the members that the token names, and whom they name, until one has admitted this node. Waits as long as it takes while
-/// nobody can: no leader, another change under way.
+/// Asks the members listed in the token, and any leader that they name, until one admits this node.
+/// Waits indefinitely while none can, such as without a leader or during another membership change.
 ///
 /// # Errors
-/// A member's refusal that asking again does not change.
+/// A member's permanent refusal.
 pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) -> Result<Admitted, String> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
@@ -39,7 +39,8 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) 
     let mut leader = String::new();
     loop {
         let named = std::mem::take(&mut leader);
-        // A member that lost its disk knows no cluster: only what all say is so.
+        // A member that lost its disk knows no cluster, so believe `OTHER_CLUSTER` only from all
+        // members.
         let mut of_another = Vec::new();
         for address in std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses) {
             let told = match GrpcPeerLink::admit(address, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
@@ -47,9 +48,9 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) 
                     Some(admit_response::Result::Admitted(admitted)) if admitted.node_id > 0 => return Ok(admitted),
                     Some(admit_response::Result::AskLeader(ask)) => {
                         leader = ask.peer_address;
-                        "it does not lead".to_owned()
+                        "it is not the leader".to_owned()
                     }
-                    _ => "its answer makes no sense".to_owned(),
+                    _ => "its response is invalid".to_owned(),
                 },
                 Err(status) if reason_of(&status) == Reason::OtherCluster.name() => {
                     of_another.push(address);
@@ -82,11 +83,12 @@ fn is_for_good(status: &Status) -> bool {
     known.is_some_and(|known| known.effect() == Effect::None && !passes.contains(known))
 }
 
-/// Whether the disk is another node's, too: one at another address, or a process that runs at this one; or of another cluster than
-/// the members that the configuration names. Meant for the start, before the first vote.
+/// Checks that the data directory is not a copy of another node's, whether that node is at another
+/// address or already running at this one, and that it does not belong to a different cluster from
+/// the configured members. Call it at start-up, before the first vote.
 ///
 /// # Errors
-/// What is wrong, and what to do.
+/// Describes the problem and the remedy.
 pub async fn check_disk(identity: &ClusterIdentity, at: &str, known: &LedgerMeta, named: &Named) -> Result<(), String> {
     let NodeIdentity { node_id, .. } = identity.data().identity();
     let members = known.membership.as_ref().and_then(|applied| applied.membership.as_ref());
@@ -99,26 +101,26 @@ pub async fn check_disk(identity: &ClusterIdentity, at: &str, known: &LedgerMeta
             Told::Ours | Told::Nothing => copied(node_id, &me.peer_address, at),
         });
     }
-    // This process does not listen yet: whoever answers there is another.
+    // This process is not listening yet, so any response at this address is from another process.
     match GrpcPeerLink::new(identity, node_id, at).identify(limits::PEER_CONNECT_TIMEOUT).await {
         Err(LinkError::Refused(message)) if message.contains(super::identity::IS_THIS_NODE) => Err(format!(
-            "node {node_id} runs already, at {at}: this disk is a copy of its disk, and two with one id could vote twice: stop this \
-             one; for a node more empty its data directory, make a token with `stampede member add`, and start it with `stampede \
-             node --join TOKEN`"
+            "node {node_id} is already running at {at}: this disk is a copy of its disk, and two nodes with one id could vote \
+             twice: stop this one; to add a node, empty its data directory, create a token with `stampede member add`, and \
+             start it with `stampede node --join TOKEN`"
         )),
         _ => Ok(()),
     }
 }
 
-/// The members that the configuration names, and where they are called.
+/// The configured members, and the addresses at which to call them.
 #[derive(Debug, Clone, Default)]
 pub struct Named {
-    /// Id and peer address.
+    /// Node id and peer address of each member.
     pub members: Vec<(u64, String)>,
     pub dial: Dial,
 }
 
-/// What the members that the configuration names say of their cluster.
+/// The cluster that the configured members report, compared with this node's.
 enum Told {
     Ours,
     Another(String),
@@ -126,7 +128,8 @@ enum Told {
 }
 
 impl Named {
-    /// Bans this node when one of them is of another cluster than its disk. Ends when one has answered.
+    /// Bans this node if a configured member belongs to a different cluster from its data
+    /// directory. Returns once a member has responded.
     pub async fn watch_for_foreign_disk(self, identity: ClusterIdentity) {
         let me = identity.data().identity().node_id;
         if self.members.iter().all(|(node_id, _)| *node_id == me) {
@@ -154,9 +157,9 @@ impl Named {
             }
             if told.made {
                 return Told::Another(format!(
-                    "the data directory {} is of cluster {} ({}), but node {node_id} at {address}, which the configuration names, is of \
-                     cluster {} ({}): give this node its own directory; for a node more give it an empty one, make a token with \
-                     `stampede member add`, and start it with `stampede node --join TOKEN`",
+                    "the data directory {} belongs to cluster {} ({}), but the configured node {node_id} at {address} belongs \
+                     to cluster {} ({}): give this node its own directory; to add a node, give it an empty one, create a token \
+                     with `stampede member add`, and start it with `stampede node --join TOKEN`",
                     identity.data().path().display(),
                     ours.cluster_id,
                     ours.cluster_name,

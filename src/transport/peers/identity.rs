@@ -1,4 +1,4 @@
-//! Who this node is to its peers, and who they must be to it.
+//! Cluster identity: the metadata that this node sends to its peers, and the checks on theirs.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,32 +19,32 @@ const NODE_ID: &str = "stampede-node-id";
 const TO_NODE_ID: &str = "stampede-to-node-id";
 const PEER_ADDRESS: &str = "stampede-peer-address";
 
-/// The identity in the data directory. Cheap to clone.
+/// The identity stored in the data directory. Clones are cheap.
 #[derive(Debug, Clone)]
 pub struct ClusterIdentity {
     data: Arc<DataDir>,
-    /// Into the cluster of one of these a node without a cluster may be taken.
+    /// Configured members. Only they may join a node without a cluster to theirs.
     members: Arc<[u64]>,
-    /// Where others reach this node, as its configuration has it; empty: not known.
+    /// This node's configured peer address, or empty if it is unknown.
     peer_address: Arc<str>,
-    /// Why a member will have nothing to do with this node, ever.
+    /// Set when a member has permanently rejected this node.
     banned: watch::Sender<Option<Ban>>,
-    /// The last refusal that was logged: peers ask again many times a second.
+    /// The last refusal that was logged. Peers retry many times a second, so repeats are skipped.
     logged: Arc<Mutex<String>>,
 }
 
-/// What another member said, and nothing that is done here can mend.
+/// Permanent rejection by another member, which this node cannot repair by itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ban {
     /// This node was removed from its cluster.
     Removed(String),
-    /// This node's disk is another node's, too.
+    /// This node's disk is a copy of another node's.
     Copied(String),
-    /// This node's disk is of another cluster than those that its configuration names.
+    /// This node's disk belongs to a different cluster from the configured members.
     Foreign(String),
 }
 
-/// A cluster, as its members know it.
+/// Id and name of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::transport) struct Cluster {
     pub(in crate::transport) id: String,
@@ -58,30 +58,31 @@ impl fmt::Display for Cluster {
 }
 
 impl Cluster {
-    /// Puts it on a call, in place of the one that is there.
+    /// Writes the cluster into a call's metadata, replacing any that is there.
     pub(super) fn sign(&self, metadata: &mut MetadataMap) {
         put(metadata, CLUSTER_ID, &self.id);
         put(metadata, CLUSTER_NAME, &self.name);
     }
 }
 
-/// In the refusal of a caller that has this node's id.
+/// Part of the error for a caller that has this node's id. Other nodes match on this text.
 pub(super) const IS_THIS_NODE: &str = "which is this node";
 
 fn put(metadata: &mut MetadataMap, key: &'static str, value: &str) {
-    // Ids and names are ASCII by their checks; what is not cannot be sent, and the peer refuses the call.
+    // Ids and names are validated as ASCII. Anything else is omitted, and the peer refuses the
+    // call.
     if let Ok(value) = value.parse::<MetadataValue<Ascii>>() {
         metadata.insert(key, value);
     }
 }
 
-/// What a caller says of itself and of whom it calls.
+/// A caller's claims about itself and about the node that it is calling.
 struct Caller<'a> {
     cluster_id: &'a str,
     cluster_name: &'a str,
     node_id: u64,
     to_node_id: u64,
-    /// Empty if the caller does not say.
+    /// Empty if the caller did not send it.
     peer_address: &'a str,
 }
 
@@ -93,21 +94,22 @@ impl ClusterIdentity {
         Self { data, members, peer_address, banned: watch::Sender::new(None), logged: Arc::default() }
     }
 
-    /// Says to others where they reach this node, so that they know a copy of its disk elsewhere.
+    /// Sends this node's peer address with every call, so that peers can detect a copy of its disk
+    /// at another address.
     #[must_use]
     pub fn reached_at(self, peer_address: &str) -> Self {
         Self { peer_address: peer_address.into(), ..self }
     }
 
-    /// Completes when a member has said that this node can never take part again.
+    /// Completes when a member reports that this node can never take part again.
     pub async fn banned(&self) -> Ban {
         let mut banned = self.banned.subscribe();
         let told = banned.wait_for(Option::is_some).await.ok().and_then(|told| told.clone());
-        // The sender is this value's own.
-        told.unwrap_or_else(|| unreachable!("a ban is waited for while nobody can tell one"))
+        // `self` owns the sender, so the channel cannot close.
+        told.unwrap_or_else(|| unreachable!("the ban channel closed while its sender was alive"))
     }
 
-    /// What a member answered to a call of this node.
+    /// Bans this node if a member's response says so.
     pub(super) fn heed(&self, status: &Status) {
         let reason = status.get_details_error_info().filter(|info| info.domain == ERROR_DOMAIN).map(|info| info.reason);
         let message = status.message().to_owned();
@@ -128,7 +130,7 @@ impl ClusterIdentity {
         &self.data
     }
 
-    /// Puts this node's identity on a call for node `to`.
+    /// Writes this node's identity into the metadata of a call to node `to`.
     pub(super) fn sign(&self, metadata: &mut MetadataMap, to: u64) {
         let NodeIdentity { node_id, cluster_id, cluster_name, .. } = self.data.identity();
         Cluster { id: cluster_id, name: cluster_name }.sign(metadata);
@@ -139,7 +141,8 @@ impl ClusterIdentity {
         }
     }
 
-    /// Whom the node would be to a member that wants to take it into a cluster. Refuses whom `join` would, but for the cluster.
+    /// Returns this node's identity to a member that wants to join it to a cluster. Applies the
+    /// checks of `join`, except those on the cluster.
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
@@ -154,18 +157,21 @@ impl ClusterIdentity {
         if self.members.contains(&caller.node_id) {
             return Ok(());
         }
-        let message = format!("node {} is no member in this node's configuration", caller.node_id);
+        let message = format!("node {} is not a member in this node's configuration", caller.node_id);
         Err(Failure::new(Reason::OtherCluster, message))
     }
 
-    /// Admits a call of a member of this cluster to this node. A node without a cluster admits nobody: either no cluster is
-    /// made yet, or this node has lost its disk, and with it what it voted for and acknowledged under its id.
+    /// Admits a call from a member of this cluster to this node.
     ///
-    /// `known`: what this node has applied. It goes by nothing newer, so that a leader which is being removed is heard until its
-    /// removal is on a majority.
+    /// A node without a cluster admits no calls. Either the cluster has not been created yet, or
+    /// this node has lost its disk, and with it the votes and acknowledgements that it gave under
+    /// its id.
+    ///
+    /// `known` is the state that this node has applied. Nothing newer is used, so a leader that is
+    /// being removed is still accepted until a majority has its removal.
     ///
     /// # Errors
-    /// `OTHER_CLUSTER`, naming both, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
+    /// `OTHER_CLUSTER`, naming both clusters, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
     pub(crate) fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
         let caller = Caller::of(metadata);
         let ours = self.data.identity();
@@ -175,10 +181,11 @@ impl ClusterIdentity {
             .inspect_err(|failure| self.log(failure))
     }
 
-    /// Admits the call with which `init` takes this node into a cluster: its own, or its first.
+    /// Handles the call with which `init` joins this node to a cluster: its current one, or its
+    /// first.
     ///
     /// # Errors
-    /// As of [`Self::admit`]; what `stop_for` makes of an identity that cannot be saved.
+    /// Those of [`Self::admit`], or the result of `stop_for` if the identity cannot be saved.
     pub(crate) async fn join(
         &self,
         metadata: &MetadataMap,
@@ -190,7 +197,7 @@ impl ClusterIdentity {
         let cluster = Cluster { id: caller.cluster_id.to_owned(), name: caller.cluster_name.to_owned() };
         let adopted = self.adopt(cluster).await;
         adopted.map_err(|error| match error {
-            // `Init`, or a peer of yet another cluster, was faster.
+            // `Init`, or a peer of yet another cluster, won the race.
             StorageError::Unusable(already) => Failure::new(Reason::OtherCluster, already),
             error => stop_for(error),
         })
@@ -210,12 +217,7 @@ impl ClusterIdentity {
         let bound = tokio::task::spawn_blocking(move || data.set_cluster(&id, &name)).await;
         bound.map_err(|error| StorageError::Io { operation: "save the identity", cause: error.to_string() })??;
         let Cluster { id, name } = cluster;
-        tracing::info!(
-            event = "cluster_joined",
-            cluster_id = id,
-            cluster_name = name,
-            "this node belongs to a cluster from now on"
-        );
+        tracing::info!(event = "cluster_joined", cluster_id = id, cluster_name = name, "this node has joined a cluster");
         Ok(())
     }
 }
@@ -226,7 +228,7 @@ impl<'a> Caller<'a> {
         Self {
             cluster_id: text(CLUSTER_ID),
             cluster_name: text(CLUSTER_NAME),
-            // Node ids are from 1: no member is 0.
+            // Node ids start at 1, so 0 matches no member.
             node_id: text(NODE_ID).parse().unwrap_or(0),
             to_node_id: text(TO_NODE_ID).parse().unwrap_or(0),
             peer_address: text(PEER_ADDRESS),
@@ -234,16 +236,17 @@ impl<'a> Caller<'a> {
     }
 }
 
-/// That the call is for this node, and from another one of a cluster that may be this node's.
+/// Checks that the call is meant for this node, and comes from another node of a cluster that this
+/// node belongs to or could join.
 fn check(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     let refuse = |message| Err(Failure::new(Reason::OtherCluster, message));
     is_another(caller, ours)?;
     if caller.cluster_id.is_empty() {
-        return refuse(format!("node {} belongs to no cluster yet", caller.node_id));
+        return refuse(format!("node {} does not belong to a cluster yet", caller.node_id));
     }
     if !ours.cluster_id.is_empty() && caller.cluster_id != ours.cluster_id {
         return refuse(format!(
-            "node {} belongs to cluster {} ({}), this node {} to cluster {} ({})",
+            "node {} belongs to cluster {} ({}), but this node {} belongs to cluster {} ({})",
             caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.cluster_id, ours.cluster_name
         ));
     }
@@ -254,7 +257,7 @@ fn is_another(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     if caller.node_id != ours.node_id {
         return Ok(());
     }
-    let message = format!("the caller says that it is node {}, {IS_THIS_NODE}: one of the two disks is a copy", ours.node_id);
+    let message = format!("the caller claims to be node {}, {IS_THIS_NODE}: one of the two disks is a copy", ours.node_id);
     Err(Failure::new(Reason::SameNode, message))
 }
 
@@ -263,19 +266,19 @@ fn is_for(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!(
-        "node {} calls node {} at this address, where node {} is: an answer would count as the other's",
+        "node {} called node {} at the address of node {}: a response would be attributed to the wrong node",
         caller.node_id, caller.to_node_id, ours.node_id
     );
     Err(Failure::new(Reason::PeerRefused, message))
 }
 
-/// Whether the log still knows the caller, and there.
+/// Checks that the caller has not been removed, and that it has the address recorded in the log.
 fn standing(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
     let membership = known.membership.as_ref();
     if known.cluster.was_removed(caller.node_id, membership) {
         let message = format!(
-            "node {} was removed from cluster {} ({}), and its id is never used again: empty its data directory, make a token with \
-             `stampede member add`, and start it with `stampede node --join TOKEN`",
+            "node {} was removed from cluster {} ({}), and its id is never reused: empty its data directory, create a token \
+             with `stampede member add`, and start it with `stampede node --join TOKEN`",
             caller.node_id, ours.cluster_id, ours.cluster_name
         );
         return Err(Failure::new(Reason::MemberRemoved, message));
@@ -290,20 +293,21 @@ fn standing(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Res
     }
 }
 
-/// Of a node that is a member at `known`, and says that it is at `claimed`.
+/// Error message for a node that is a member at `known` but claims to be at `claimed`.
 pub(super) fn copied(node_id: u64, known: &str, claimed: &str) -> String {
     format!(
-        "node {node_id} is a member at {known}, not at {claimed}: this disk is a copy of that node's, and two with one id could vote \
-         twice: stop this one; for a node more empty its data directory, make a token with `stampede member add`, and start it with \
-         `stampede node --join TOKEN`"
+        "node {node_id} is a member at {known}, not at {claimed}: this disk is a copy of that node's, and two nodes with one id \
+         could vote twice: stop this one; to add a node, empty its data directory, create a token with `stampede member add`, \
+         and start it with `stampede node --join TOKEN`"
     )
 }
 
 fn homeless(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
     let message = format!(
-        "node {} of cluster {} ({}) calls, but this node {} belongs to no cluster: its disk was emptied, or it did not run when \
-         the cluster was made; it must not vote under an id that may have voted before: `stampede member replace {} --with \
-         HOST:PORT` of its peer address makes a token for a new member, and `stampede node --join TOKEN` without node.id starts it",
+        "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was emptied, or it was not running \
+         when the cluster was created; it must not vote under an id that may have voted before: run `stampede member replace \
+         {} --with HOST:PORT` with its peer address to create a token for a new member, then start it with `stampede node \
+         --join TOKEN` and without node.id",
         caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.node_id
     );
     Failure::new(Reason::PeerRefused, message)

@@ -1,13 +1,14 @@
-//! How a cluster gets its members: `init` takes each of them in before there is any log.
+//! Cluster bootstrap: `init` joins every member to the cluster before there is a log.
 //!
-//! That is the only time. Later, a node that belongs to no cluster is one that has lost its disk, or one that was not there,
-//! which looks the same; it would vote and acknowledge a second time under its id. So all members must run when the cluster
-//! is made, and `init` says who does not.
+//! Members join this way only then. Later, a node without a cluster has either lost its disk or
+//! missed the bootstrap. The two look the same, and the node could vote and acknowledge a second
+//! time under its id. So all members must be running when the cluster is created, and `init` names
+//! any that is not.
 //!
-//! First all are asked which cluster they belong to, so that nobody is taken in while one is away, and a call that was cut short
-//! is completed by the next one, at whichever member. Then they are taken in, in the order of their ids: the first one decides
-//! between calls that race at different members, because it belongs to one cluster for ever, and who comes second has taken in
-//! nobody.
+//! First, all members are asked which cluster they belong to. That way none joins while another is
+//! down, and an interrupted call is completed by the next one, at any member. Then they join in the
+//! order of their ids. The first member decides between calls that race at different members: it
+//! belongs to one cluster permanently, so the losing call has joined no member.
 
 use futures_util::future::try_join_all;
 
@@ -19,10 +20,11 @@ use crate::proto::storage::MemberNode;
 use crate::storage::StorageError;
 use crate::transport::errors::{Failure, Reason};
 
-/// The cluster that `members` can be of: the one that some are of already, or a new one. Changes nothing.
+/// Chooses the cluster for `members`: the one that some already belong to, or else a new one.
+/// Changes nothing.
 ///
 /// # Errors
-/// `ALREADY_INITIALIZED`; `MEMBERS_INVALID`, naming a member that does not answer or that does not fit.
+/// `ALREADY_INITIALIZED`, or `MEMBERS_INVALID` naming a member that is unreachable or in conflict.
 pub(in crate::transport) async fn choose_cluster(
     identity: &ClusterIdentity,
     members: &[MemberNode],
@@ -35,11 +37,12 @@ pub(in crate::transport) async fn choose_cluster(
     let mut bound = std::iter::once(ours).chain(others).filter(|(_, cluster)| !cluster.id.is_empty());
     let Some((member, cluster)) = bound.next() else { return Ok(Cluster { id: uuid::Uuid::now_v7().to_string(), name }) };
     if let Some((other, another)) = bound.find(|(_, another)| *another != cluster) {
-        let message = format!("member {member} belongs to cluster {cluster}, member {other} to cluster {another}");
+        let message = format!("member {member} belongs to cluster {cluster}, but member {other} belongs to cluster {another}");
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
     if cluster.name != name {
-        let message = format!("member {member} belongs to cluster {cluster} already: init again under that name, not {name}");
+        let message =
+            format!("member {member} already belongs to cluster {cluster}: run init again with that name, not {name}");
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
     Ok(cluster)
@@ -47,21 +50,21 @@ pub(in crate::transport) async fn choose_cluster(
 
 async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u64, Cluster), Failure> {
     let MemberNode { node_id, peer_address, .. } = member;
-    let told = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_WITHIN).await;
-    let told = told.map_err(|error| Failure::new(Reason::MembersInvalid, untaken(member, error)))?;
-    let cluster = Cluster { id: told.cluster_id, name: told.cluster_name };
-    if told.made {
-        let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is made already");
+    let response = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_WITHIN).await;
+    let response = response.map_err(|error| Failure::new(Reason::MembersInvalid, untaken(member, error)))?;
+    let cluster = Cluster { id: response.cluster_id, name: response.cluster_name };
+    if response.made {
+        let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
         return Err(Failure::new(Reason::AlreadyInitialized, message));
     }
     Ok((*node_id, cluster))
 }
 
-/// Takes all `members`, this node among them, into `cluster`, durably.
+/// Durably joins all `members`, including this node, to `cluster`.
 ///
 /// # Errors
-/// `ALREADY_INITIALIZED` or `MEMBERS_INVALID` if nobody was taken in, otherwise `INIT_INCOMPLETE`; what `stop_for` makes of this
-/// node's identity that cannot be saved.
+/// `ALREADY_INITIALIZED` or `MEMBERS_INVALID` if no member has joined, otherwise `INIT_INCOMPLETE`.
+/// The result of `stop_for` if this node's identity cannot be saved.
 pub(in crate::transport) async fn join_members(
     identity: &ClusterIdentity,
     members: &[MemberNode],
@@ -71,7 +74,7 @@ pub(in crate::transport) async fn join_members(
     let me = identity.data().identity().node_id;
     let mut members: Vec<&MemberNode> = members.iter().collect();
     members.sort_unstable_by_key(|member| member.node_id);
-    for (taken_in, member) in members.into_iter().enumerate() {
+    for (joined_count, member) in members.into_iter().enumerate() {
         let joined = if member.node_id == me {
             match identity.adopt(cluster.clone()).await {
                 Err(StorageError::Unusable(already)) => Err(LinkError::Refused(already)),
@@ -81,15 +84,16 @@ pub(in crate::transport) async fn join_members(
             let link = GrpcPeerLink::new(identity, member.node_id, &member.peer_address);
             link.join(cluster, limits::JOIN_WITHIN).await.map(drop)
         };
-        joined.map_err(|error| Failure::new(reason(taken_in, &error), untaken(member, error)))?;
+        joined.map_err(|error| Failure::new(reason(joined_count, &error), untaken(member, error)))?;
     }
     Ok(())
 }
 
-/// Why the member after the first `taken_in` was not: with an effect, if there can be one.
-fn reason(taken_in: usize, error: &LinkError) -> Reason {
-    match (taken_in, error) {
-        // It was of no other cluster a moment ago: another call was faster.
+/// Chooses the reason for a member that failed to join after `joined_count` others did. Its effect
+/// is unknown whenever any member may have joined.
+fn reason(joined_count: usize, error: &LinkError) -> Reason {
+    match (joined_count, error) {
+        // It belonged to no other cluster a moment ago, so another call won the race.
         (0, LinkError::Refused(_)) => Reason::AlreadyInitialized,
         (0, LinkError::Unreachable(_)) => Reason::MembersInvalid,
         _ => Reason::InitIncomplete,
@@ -101,7 +105,7 @@ fn untaken(member: &MemberNode, error: LinkError) -> String {
     match error {
         LinkError::Refused(why) => format!("member {node_id} at {peer_address} refused to join: {why}"),
         LinkError::Unreachable(why) | LinkError::NoAnswer(why) => {
-            format!("member {node_id} at {peer_address} does not answer ({why}): start every member, then init again")
+            format!("member {node_id} at {peer_address} does not respond ({why}): start every member, then run init again")
         }
     }
 }
@@ -112,22 +116,22 @@ mod tests {
     use crate::transport::errors::Effect;
 
     #[test]
-    fn a_member_that_was_not_taken_in_has_no_effect_only_if_nobody_was() {
+    fn join_failure_has_no_effect_only_if_no_member_joined() {
         let refused = || LinkError::Refused("of another cluster".to_owned());
         let unreachable = || LinkError::Unreachable("no connection".to_owned());
         let no_answer = || LinkError::NoAnswer("in time".to_owned());
         let table = [
             (0, refused(), Reason::AlreadyInitialized, Effect::None),
             (0, unreachable(), Reason::MembersInvalid, Effect::None),
-            // It may have arrived.
+            // The request may have arrived.
             (0, no_answer(), Reason::InitIncomplete, Effect::Unknown),
             (1, refused(), Reason::InitIncomplete, Effect::Unknown),
             (1, unreachable(), Reason::InitIncomplete, Effect::Unknown),
             (2, no_answer(), Reason::InitIncomplete, Effect::Unknown),
         ];
-        for (taken_in, error, expected, effect) in table {
-            let reason = reason(taken_in, &error);
-            assert_eq!((reason, reason.effect()), (expected, effect), "{error} after {taken_in}");
+        for (joined_count, error, expected, effect) in table {
+            let reason = reason(joined_count, &error);
+            assert_eq!((reason, reason.effect()), (expected, effect), "{error} after {joined_count}");
         }
     }
 }

@@ -1,8 +1,10 @@
-//! Between the nodes of one cluster: [`client::GrpcPeers`] calls, `peer_service` answers.
+//! Communication between the nodes of a cluster: [`client::GrpcPeers`] makes the calls that
+//! `peer_service` serves.
 //!
-//! Every call says of which cluster and node it comes, and which node it is for. A node of another cluster is refused by name,
-//! before its message is looked at: its log positions would be taken for ours. So is a call for another node: one node must
-//! not answer for two.
+//! Every call names the cluster and node that it comes from, and the node that it is meant for. A
+//! call from another cluster is refused, with both names, before its message is read: its log
+//! positions would be mistaken for ours. A call meant for another node is refused too, because one
+//! node must not respond for two.
 
 pub mod client;
 pub mod contact;

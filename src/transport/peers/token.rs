@@ -1,13 +1,13 @@
-//! The text that lets one new node join: what an operator hands on, and a node is started with.
+//! Join token: the text that an operator passes to one new node so that it can join the cluster.
 
 use prost::Message as _;
 
 use crate::proto::raft::JoinToken;
 
-/// Says what the text is, and the version of what follows.
+/// Identifies the text as a token, and gives its format version.
 const PREFIX: &str = "stampede1-";
 
-/// Bytes of the secret.
+/// Length of the secret.
 pub const SECRET_BYTES: usize = 32;
 
 #[must_use]
@@ -16,14 +16,14 @@ pub fn encode(token: &JoinToken) -> String {
 }
 
 /// # Errors
-/// Says what the text lacks, and nothing of what it holds.
+/// Describes the problem without quoting the token.
 pub fn parse(text: &str) -> Result<JoinToken, String> {
-    let digits = text.trim().strip_prefix(PREFIX).ok_or_else(|| format!("a join token begins with {PREFIX}"))?;
-    let bytes = hex::decode(digits).map_err(|_| "the join token is cut short, or has a digit that is none".to_owned())?;
-    let token = JoinToken::decode(bytes.as_slice()).map_err(|_| "the join token is cut short".to_owned())?;
+    let digits = text.trim().strip_prefix(PREFIX).ok_or_else(|| format!("a join token must start with {PREFIX}"))?;
+    let bytes = hex::decode(digits).map_err(|_| "the join token is truncated or contains an invalid character".to_owned())?;
+    let token = JoinToken::decode(bytes.as_slice()).map_err(|_| "the join token is truncated".to_owned())?;
     let is_whole = token.token_id.len() == 16 && token.secret.len() == SECRET_BYTES && !token.cluster_id.is_empty();
     if !is_whole || token.peer_addresses.is_empty() {
-        return Err("the join token is not whole: copy all of what `stampede member add` printed".to_owned());
+        return Err("the join token is incomplete: copy the whole token that `stampede member add` printed".to_owned());
     }
     Ok(token)
 }
@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_read_back_and_what_is_no_token_is_refused_without_telling_it() {
+    fn token_round_trips_and_errors_do_not_leak_it() {
         let text = encode(&token());
         assert_eq!(parse(&format!(" {text}\n")), Ok(token()));
         for bad in ["", "stampede2-00", "stampede1-0", "stampede1-zz", &text[..text.len() - 2], "stampede1-"] {

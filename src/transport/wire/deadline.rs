@@ -1,8 +1,9 @@
-//! How long a call may take.
+//! Call deadlines.
 //!
-//! A caller whose deadline has passed is told CANCELLED or DEADLINE_EXCEEDED by its own library, and learns neither what happened nor
-//! what to do. So the node is given a little less time than the caller, and its own words (`OUTCOME_UNKNOWN`, or not done) arrive
-//! while the caller still listens.
+//! When a deadline passes, the client's own library reports CANCELLED or DEADLINE_EXCEEDED, and the
+//! client learns neither what happened nor what to do. So the node takes slightly less time than
+//! the client allows, and its own error (`OUTCOME_UNKNOWN`, or "not executed") arrives while the
+//! client is still waiting.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::limits;
 
 const HEADER: &str = "grpc-timeout";
 
-/// What the node may use of the call's deadline.
+/// Returns the part of the call's timeout that the node may use.
 #[must_use]
 pub fn within(metadata: &MetadataMap) -> Duration {
     let Some(asked) = asked(metadata) else { return limits::CALL_DEADLINE_DEFAULT };
@@ -21,13 +22,13 @@ pub fn within(metadata: &MetadataMap) -> Duration {
     asked.saturating_sub(limits::CALL_DEADLINE_RESERVE.min(asked / 8))
 }
 
-/// The caller's own deadline, if it set a readable one.
+/// Returns the client's timeout, if it set a valid one.
 #[must_use]
 pub fn asked(metadata: &MetadataMap) -> Option<Duration> {
     asked_in(metadata.as_ref())
 }
 
-/// How long its body is waited for: its time for that counts from when it was read.
+/// Returns how long to wait for the request body. The call's own time starts once it has been read.
 pub(crate) fn of_body(headers: &HeaderMap) -> Duration {
     asked_in(headers).map_or(limits::CALL_BODY_WITHIN, |asked| asked.min(limits::CALL_BODY_WITHIN))
 }
@@ -36,7 +37,7 @@ fn asked_in(headers: &HeaderMap) -> Option<Duration> {
     parse(headers.get(HEADER)?.to_str().ok()?)
 }
 
-/// At most eight digits and a unit, by the gRPC protocol.
+/// Parses the gRPC timeout format: at most eight digits and a unit.
 fn parse(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if digits.len() > 8 || !digits.bytes().all(|b| b.is_ascii_digit()) {
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_node_gets_a_little_less_than_the_caller() {
+    fn node_timeout_is_slightly_below_client_timeout() {
         let ms = Duration::from_millis;
         let rows = [
             (None, limits::CALL_DEADLINE_DEFAULT),
@@ -68,7 +69,7 @@ mod tests {
             (Some("1S"), ms(990)),
             (Some("10H"), limits::CALL_DEADLINE_MAX - limits::CALL_DEADLINE_RESERVE),
             (Some("0m"), ms(0)),
-            // Unreadable: as if none was given, as gRPC servers do.
+            // An invalid header is treated as absent, as gRPC servers do.
             (Some("soon"), limits::CALL_DEADLINE_DEFAULT),
             (Some("m"), limits::CALL_DEADLINE_DEFAULT),
             (Some("123456789m"), limits::CALL_DEADLINE_DEFAULT),

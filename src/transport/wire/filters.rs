@@ -4,7 +4,7 @@ use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, Payment, 
 use crate::proto::{admin, v1};
 use crate::transport::wire;
 
-/// Which orders a list is of. What is not named is not asked.
+/// Selects the orders of a list. An empty field matches everything.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderFilter {
     pub states: Vec<v1::OrderState>,
@@ -16,12 +16,12 @@ pub struct OrderFilter {
 pub struct PaymentFilter {
     pub states: Vec<admin::PaymentState>,
     pub gateway: Option<Gateway>,
-    /// Of the order that was paid.
+    /// Account of the order that the payment is for.
     pub account: Option<AccountId>,
     pub recorded: Period,
 }
 
-/// Ledger times from `from` on and before `until`.
+/// Half-open range of ledger time, `from..until`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
     pub from: LedgerTime,
@@ -30,7 +30,7 @@ pub struct Period {
 
 impl Period {
     fn holds(self, at: LedgerTime) -> bool {
-        // What happened at `until` belongs to the next period.
+        // An event at exactly `until` belongs to the next period.
         self.from <= at && at < self.until
     }
 }
@@ -48,7 +48,8 @@ impl OrderFilter {
 }
 
 impl PaymentFilter {
-    /// The payment with what is or was owed back for it, if it is wanted. What needs no look-up is asked first.
+    /// Returns the payment and its refund, if any, when the payment matches. Conditions that need
+    /// no look-up are checked first.
     pub(crate) fn pick<V: LedgerView>(
         &self,
         view: &V,

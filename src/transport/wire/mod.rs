@@ -1,6 +1,7 @@
-//! From the domain to the wire: the messages of the public API and of the operators' API.
+//! Conversion of domain values to the messages of the public API and the admin API.
 //!
-//! Total functions: whatever the ledger can hold has a form here. Printed codes come from the caller, which knows the key.
+//! The functions are total: everything that the ledger can hold has a wire form. Serial codes are
+//! passed in by the caller, which has the key.
 
 pub mod deadline;
 pub mod filters;
@@ -17,20 +18,20 @@ pub fn position(place: Place) -> v1::Position {
     v1::Position { log_index: place.log_index, offset: place.offset }
 }
 
-/// Of the answer to a write.
+/// Builds the receipt in the response to a write.
 #[must_use]
 pub fn receipt(place: Place, replayed: bool, term: u64) -> v1::Receipt {
     v1::Receipt { position: Some(position(place)), replayed, term }
 }
 
-/// A sum past 2^63 rupiah is told as 2^63 - 1. It takes nine million payments of the highest amount; the whole rush, four million
-/// orders of two stamps, is below 2^37.
+/// Converts an amount, saturating at 2^63 - 1 rupiah. Reaching that takes nine million payments of
+/// the maximum amount. The whole rush, four million orders of two stamps, is below 2^37.
 #[must_use]
 pub fn idr(amount: Rupiah) -> i64 {
     i64::try_from(amount.as_idr()).unwrap_or(i64::MAX)
 }
 
-/// Milliseconds: of a Unix time or a duration.
+/// Converts a Unix time or a duration in milliseconds.
 #[must_use]
 pub fn ms(ms: u64) -> i64 {
     i64::try_from(ms).unwrap_or(i64::MAX)
@@ -75,7 +76,7 @@ pub fn order_state(state: &OrderState) -> v1::OrderState {
     }
 }
 
-/// `refund` is what is or was owed back for the payment.
+/// `refund` is the payment's refund, whether due or settled.
 #[must_use]
 pub fn payment_state(refund: Option<&Refund>) -> admin::PaymentState {
     match refund {
@@ -85,7 +86,7 @@ pub fn payment_state(refund: Option<&Refund>) -> admin::PaymentState {
     }
 }
 
-/// `codes` of the order's stamps; empty where they are left out.
+/// `codes` are the order's serial codes, or empty if they are omitted.
 #[must_use]
 pub fn order(order: &Order, codes: Vec<String>) -> v1::Order {
     let (settled, issue) = (order.settled(), order.issue());
@@ -108,7 +109,8 @@ pub fn order(order: &Order, codes: Vec<String>) -> v1::Order {
     }
 }
 
-/// `refund` is what is or was owed back for it; none also where it is left out.
+/// `refund` is the payment's refund, whether due or settled, or `None` if it has none or it is
+/// omitted.
 #[must_use]
 pub fn payment(payment: &Payment, refund: Option<v1::Refund>) -> v1::Payment {
     v1::Payment {
@@ -161,7 +163,7 @@ pub fn stamping(stamping: &Stamping) -> admin::Stamping {
     }
 }
 
-/// The policy that no one set, if there is none.
+/// Converts a policy. `None` yields the initial policy.
 #[must_use]
 pub fn policy(policy: Option<&Policy>) -> admin::Policy {
     let terms = policy.map_or(PolicyTerms::INITIAL, |policy| policy.terms);
@@ -214,7 +216,7 @@ pub fn totals(totals: &Totals) -> admin::Totals {
     }
 }
 
-/// As it stands in the log.
+/// Converts a command as it is stored in the log.
 #[must_use]
 pub fn logged_command(command: &Command) -> admin::logged_command::Command {
     use admin::logged_command::Command as Logged;

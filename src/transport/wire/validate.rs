@@ -1,8 +1,8 @@
-//! From the wire to the domain: the only place that parses what callers send.
+//! Request validation: the only place that parses client input into domain values.
 //!
-//! Nothing is proposed and nothing is read before a whole request has passed. A refusal names the field by its path on the
-//! wire, such as `commands[3].place_order.quantity`, and the limit. What a series or an order *is* (known, paid, sold out) is not
-//! asked here: that is the ledger's to say.
+//! Nothing is proposed or read until the whole request has passed. An error names the limit and the
+//! field's path on the wire, such as `commands[3].place_order.quantity`. The state of a series or
+//! an order (known, paid, sold out) is checked by the ledger, not here.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -19,7 +19,8 @@ use crate::proto::{admin, v1};
 use crate::transport::errors::Failure;
 use crate::transport::wire::filters::{OrderFilter, PaymentFilter, Period};
 
-/// A field and the limit that it breaks. The field is named within its own message; [`BadField::under`] puts the path before it.
+/// An invalid field and the limit that it violates. The name is relative to the field's own
+/// message, and [`BadField::under`] prepends the path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BadField {
     field: &'static str,
@@ -33,7 +34,7 @@ enum Limit {
 }
 
 impl BadField {
-    /// `path` with its final dot, or empty.
+    /// `path` is empty or ends with a dot.
     #[must_use]
     pub fn under(self, path: &str) -> Failure {
         let field = format!("{path}{}", self.field);
@@ -61,7 +62,7 @@ impl<T> Field<T> for Result<T, InvalidValue> {
 }
 
 /// # Errors
-/// Names the first field, in the order of the message, that breaks its limit; so do the others of this file.
+/// Names the first invalid field in message order, as do the other functions in this file.
 pub fn place_order(request: &v1::PlaceOrderRequest) -> Result<Command, BadField> {
     Ok(Command::PlaceOrder {
         order: new_order_id(&request.order_id)?,
@@ -94,7 +95,7 @@ pub fn stamp_document(request: &v1::StampDocumentRequest) -> Result<Command, Bad
     })
 }
 
-/// Of a question about a document, which may be left out.
+/// Parses the optional document digest of a verification request.
 pub fn asked_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
     if bytes.is_empty() {
         return Ok(None);
@@ -112,18 +113,19 @@ pub fn order_id(text: &str) -> Result<OrderId, BadField> {
 }
 
 fn new_order_id(text: &str) -> Result<OrderId, BadField> {
-    let limit = Limit::Words("must not be a UUID of version 8: those stand for orders of other systems");
+    let limit = Limit::Words("must not be a UUID of version 8: those are reserved for orders of other systems");
     let order = order_id(text)?;
     if is_reserved_order_id(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
 }
 
-/// What a person is known by elsewhere has no place in a ledger that keeps it for ever. Asked of new orders alone: what stands in
-/// the log stays readable.
+/// Rejects ids that look like personal numbers, which must not enter a permanent ledger. Only new
+/// orders are checked, so existing log entries stay readable.
 fn new_account_id(text: &str) -> Result<AccountId, BadField> {
-    /// Phone numbers have 10 at least, identity cards and tax numbers 16. More are nobody's number: a UUID may lack letters, too.
+    /// Phone numbers have at least 10 digits, and identity and tax numbers have 16. Longer ids are
+    /// not personal numbers, and a UUID may have no letters either.
     const PERSONAL_DIGITS: RangeInclusive<usize> = 10..=16;
     let limit = Limit::Words(
-        "must not be 10 to 16 digits without a letter: that may be somebody's phone or identity number (put a letter before what is not)",
+        "must not be 10 to 16 digits without a letter: that may be a phone or identity number (if it is not, prefix it with a letter)",
     );
     let account = AccountId::new(text).field("account_id")?;
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
@@ -146,7 +148,7 @@ pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
     }
 }
 
-/// The number of commands in a batch; what each of them says is its own affair ([`batch_command`]).
+/// Checks the number of commands in a batch. [`batch_command`] validates each command separately.
 pub fn batch_size(commands: usize) -> Result<(), BadField> {
     if (1..=limits::BATCH_COMMANDS_MAX).contains(&commands) {
         return Ok(());
@@ -156,7 +158,7 @@ pub fn batch_size(commands: usize) -> Result<(), BadField> {
 }
 
 /// # Errors
-/// The failure of this command alone; the others of the batch proceed.
+/// The failure of this command only. The rest of the batch proceeds.
 pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Failure> {
     use v1::command::Command as Kind;
     let (name, parsed) = match &command.command {
@@ -170,7 +172,7 @@ pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Fai
     parsed.map_err(|bad| bad.under(&format!("commands[{index}].{name}.")))
 }
 
-/// `key_check` names the key that this node prints codes with.
+/// `key_check` identifies this node's serial key.
 pub fn open_series(request: &admin::OpenSeriesRequest, key_check: KeyCheck) -> Result<Command, BadField> {
     let code = SeriesCode::new(&request.series_code).field("series_code")?;
     let first_number = StampNumber::new(request.first_number).field("first_number")?;
@@ -201,12 +203,12 @@ pub fn page_size(asked: u32) -> Result<usize, BadField> {
     }
 }
 
-/// Empty stands for none.
+/// Treats an empty string as absent.
 fn asked<T>(text: &str, parse: impl Fn(&str) -> Result<T, InvalidValue>) -> Result<Option<T>, InvalidValue> {
     if text.is_empty() { Ok(None) } else { parse(text).map(Some) }
 }
 
-/// Unix milliseconds; 0 stands for no bound.
+/// Parses a range of Unix milliseconds, where 0 means unbounded.
 fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, BadField> {
     let bound = |ms, unset, field| match u64::try_from(ms) {
         Ok(0) => Ok(LedgerTime(unset)),
@@ -215,20 +217,20 @@ fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, Bad
     };
     let period = Period { from: bound(from, 0, names[0])?, until: bound(until, u64::MAX, names[1])? };
     if period.from >= period.until {
-        return Err(BadField { field: names[1], limit: Limit::Words("must be later than the beginning of the period") });
+        return Err(BadField { field: names[1], limit: Limit::Words("must be later than the start of the period") });
     }
     Ok(period)
 }
 
-/// Of a filter, each once at most, so that no filter is longer than its kind has states.
+/// Parses a filter's states. Duplicates are rejected, which bounds the filter's length.
 fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'static str) -> Result<Vec<T>, BadField> {
     let bad = |words| BadField { field: "states", limit: Limit::Words(words) };
     let mut states = Vec::new();
     for state in asked {
-        // 0 is UNSPECIFIED, and the default.
+        // 0 is UNSPECIFIED, which is also the default.
         let state = T::try_from(*state).ok().filter(|state| *state != T::default()).ok_or_else(|| bad(allowed))?;
         if states.contains(&state) {
-            return Err(bad("must name each state once"));
+            return Err(bad("must not repeat a state"));
         }
         states.push(state);
     }
@@ -237,7 +239,7 @@ fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'stati
 
 pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, BadField> {
     Ok(OrderFilter {
-        states: states(&request.states, "must be of the values of OrderState, not UNSPECIFIED")?,
+        states: states(&request.states, "must be OrderState values other than UNSPECIFIED")?,
         account: asked(&request.account_id, AccountId::new).field("account_id")?,
         placed: period(request.placed_from_ms, request.placed_until_ms, ["placed_from_ms", "placed_until_ms"])?,
     })
@@ -245,14 +247,14 @@ pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, B
 
 pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFilter, BadField> {
     Ok(PaymentFilter {
-        states: states(&request.states, "must be of the values of PaymentState, not UNSPECIFIED")?,
+        states: states(&request.states, "must be PaymentState values other than UNSPECIFIED")?,
         gateway: asked(&request.gateway, Gateway::new).field("gateway")?,
         account: asked(&request.account_id, AccountId::new).field("account_id")?,
         recorded: period(request.recorded_from_ms, request.recorded_until_ms, ["recorded_from_ms", "recorded_until_ms"])?,
     })
 }
 
-/// A page that goes on behind a place in the log; none is the first page.
+/// Parses a page token into the log position after which to continue. `None` is the first page.
 pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
     if token.is_empty() {
         return Ok(None);
@@ -265,15 +267,15 @@ pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
 }
 
 /// # Errors
-/// `INVALID_FIELD`: another number of bytes.
+/// `INVALID_FIELD` if the length is not `N`.
 pub fn fixed_bytes<const N: usize>(field: &'static str, bytes: &[u8]) -> Result<[u8; N], Failure> {
     bytes.try_into().map_err(|_| Failure::invalid(field, format_args!("must have {N} bytes, has {}", bytes.len())))
 }
 
-/// How long a join token may be good for, in milliseconds.
+/// Validates the lifetime of a join token, in milliseconds.
 ///
 /// # Errors
-/// `INVALID_FIELD`: out of bounds.
+/// `INVALID_FIELD` if it is out of range.
 pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
     let (min, max) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
     let valid = u64::try_from(valid_for_ms).ok().filter(|valid| (min..=max).contains(valid));
@@ -281,13 +283,13 @@ pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
 }
 
 /// # Errors
-/// `INVALID_FIELD`: out of bounds.
+/// `INVALID_FIELD` if the duration is out of range.
 pub fn log_filter_for(for_ms: i64) -> Result<Duration, Failure> {
     within("for_ms", for_ms, Duration::from_secs(1), limits::LOG_FILTER_FOR_MAX)
 }
 
 /// # Errors
-/// `INVALID_FIELD`: out of bounds.
+/// `INVALID_FIELD` if the interval is out of range.
 pub fn metrics_apart(metrics_apart_ms: i64) -> Result<Duration, Failure> {
     within("metrics_apart_ms", metrics_apart_ms, Duration::ZERO, limits::DEBUG_METRICS_APART_MAX)
 }
@@ -298,7 +300,7 @@ fn within(field: &'static str, given_ms: i64, min: Duration, max: Duration) -> R
     given.ok_or_else(|| Failure::invalid(field, format_args!("must be {} to {}, is {given_ms}", bounds.0, bounds.1)))
 }
 
-/// `host:port` of a node; the host may be a name, which is looked up at each connection.
+/// Checks a node's `host:port`. The host may be a name, which is resolved for each connection.
 #[must_use]
 pub fn is_host_port(address: &str) -> bool {
     let is_good = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0);
@@ -321,7 +323,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_portal_makes_itself_names_an_account_and_a_persons_number_does_not() {
+    fn account_id_rejects_personal_numbers_only() {
         let ids = [
             "7",
             "123456789",

@@ -1,0 +1,353 @@
+//! The RPC methods of `stampede.admin.v1.AdminService`.
+
+use futures_util::stream::{self, BoxStream};
+use tonic::{Request, Response, Status};
+
+use super::exports::{export, send_scan, unexported};
+use super::{Admin, audit_stream, status};
+use crate::consensus::{Consistency, TransferError};
+use crate::domain::{LedgerView, Outcome};
+use crate::limits;
+use crate::proto::admin;
+use crate::proto::admin::admin_service_server::AdminService;
+use crate::storage::RocksView;
+use crate::storage::codec::corrupt;
+use crate::transport::errors::Failure;
+use crate::transport::metrics::Call;
+use crate::transport::wire::{self, deadline, validate};
+
+#[tonic::async_trait]
+impl AdminService for Admin {
+    async fn init(&self, request: Request<admin::InitRequest>) -> Result<Response<admin::InitResponse>, Status> {
+        self.calls
+            .init
+            .count(async {
+                let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
+                let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
+                validate::cluster_name(&name).map_err(Failure::from)?;
+                let cluster_id = self.initialize(name).await?;
+                Ok(Response::new(admin::InitResponse { cluster_id }))
+            })
+            .await
+    }
+
+    async fn get_status(
+        &self,
+        _request: Request<admin::GetStatusRequest>,
+    ) -> Result<Response<admin::GetStatusResponse>, Status> {
+        self.calls
+            .get_status
+            .count(async {
+                Ok(Response::new(status::status(&self.handler, &self.identity.data().identity(), self.started).await))
+            })
+            .await
+    }
+
+    async fn transfer_leader(
+        &self,
+        request: Request<admin::TransferLeaderRequest>,
+    ) -> Result<Response<admin::TransferLeaderResponse>, Status> {
+        self.calls
+            .transfer_leader
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
+                let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
+                    let leader = match &error {
+                        TransferError::NotLeader { leader } => *leader,
+                        _ => None,
+                    };
+                    self.handler.with_leader(error.into(), leader)
+                })?;
+                Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
+            })
+            .await
+    }
+
+    async fn set_drained(
+        &self,
+        request: Request<admin::SetDrainedRequest>,
+    ) -> Result<Response<admin::SetDrainedResponse>, Status> {
+        self.calls
+            .set_drained
+            .count(async {
+                self.node().set_drained(request.get_ref().drained);
+                Ok(Response::new(admin::SetDrainedResponse {}))
+            })
+            .await
+    }
+
+    async fn trigger_snapshot(
+        &self,
+        request: Request<admin::TriggerSnapshotRequest>,
+    ) -> Result<Response<admin::TriggerSnapshotResponse>, Status> {
+        self.calls
+            .trigger_snapshot
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let snapshot_index = self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
+                Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
+            })
+            .await
+    }
+
+    async fn open_series(
+        &self,
+        request: Request<admin::OpenSeriesRequest>,
+    ) -> Result<Response<admin::OpenSeriesResponse>, Status> {
+        self.calls
+            .open_series
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let request = request.into_inner();
+                let command = validate::open_series(&request, self.handler.key_check()).map_err(Failure::from)?;
+                let about = ("series", request.series_code);
+                let receipt = self.execute(command, &Outcome::SeriesOpened, about, within).await?;
+                Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
+            })
+            .await
+    }
+
+    async fn set_policy(
+        &self,
+        request: Request<admin::SetPolicyRequest>,
+    ) -> Result<Response<admin::SetPolicyResponse>, Status> {
+        self.calls
+            .set_policy
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let command = validate::set_policy(request.get_ref()).map_err(Failure::from)?;
+                let about = ("policy", request.get_ref().version.to_string());
+                let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
+                Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
+            })
+            .await
+    }
+
+    async fn get_policy(
+        &self,
+        request: Request<admin::GetPolicyRequest>,
+    ) -> Result<Response<admin::GetPolicyResponse>, Status> {
+        self.calls
+            .get_policy
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let in_force = |view: &RocksView| {
+                    let version = view.totals()?.policy_version;
+                    let policy = view.policy(version)?;
+                    if version > 0 && policy.is_none() {
+                        return Err(corrupt("policies", format_args!("version {version} is in force and missing")));
+                    }
+                    Ok(policy)
+                };
+                let (mark, policy) = self.handler.read(Consistency::Linearizable, within, in_force).await?;
+                let policy = Some(wire::policy(policy.as_ref()));
+                Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy }))
+            })
+            .await
+    }
+
+    async fn settle_refund(
+        &self,
+        request: Request<admin::SettleRefundRequest>,
+    ) -> Result<Response<admin::SettleRefundResponse>, Status> {
+        self.calls
+            .settle_refund
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
+                let about = ("payment", request.into_inner().payment_id);
+                let receipt = self.execute(command, &Outcome::RefundSettled, about, within).await?;
+                Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt) }))
+            })
+            .await
+    }
+
+    async fn list_refunds_due(
+        &self,
+        request: Request<admin::ListRefundsDueRequest>,
+    ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
+        self.calls
+            .list_refunds_due
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let size = validate::page_size(request.get_ref().page_size).map_err(Failure::from)?;
+                let after = validate::page_after(&request.get_ref().page_token).map_err(Failure::from)?;
+                // Read one extra record to learn whether there is another page.
+                let page = move |view: &RocksView| view.refunds_due(after, size + 1);
+                let (mark, mut due) = self.handler.read(Consistency::Linearizable, within, page).await?;
+                let is_last = due.len() <= size;
+                due.truncate(size);
+                let last = due.last().filter(|_| !is_last).map(|refund| refund.due.to_string());
+                let refunds = due.iter().map(wire::refund).collect();
+                let next_page_token = last.unwrap_or_default();
+                Ok(Response::new(admin::ListRefundsDueResponse { mark: Some(mark), refunds, next_page_token }))
+            })
+            .await
+    }
+
+    async fn list_orders(
+        &self,
+        request: Request<admin::ListOrdersRequest>,
+    ) -> Result<Response<admin::ListOrdersResponse>, Status> {
+        self.calls
+            .list_orders
+            .count(async {
+                let (within, request) = (deadline::within(request.metadata()), request.get_ref());
+                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+                let filter = validate::order_filter(request).map_err(Failure::from)?;
+                let (token, shown) = (&request.page_token, format!("{filter:?}"));
+                let read = move |view: &RocksView, from: &[u8]| view.orders_page(from, size, |order| filter.wants(order));
+                let (mark, orders, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
+                let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
+                Ok(Response::new(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token }))
+            })
+            .await
+    }
+
+    async fn list_payments(
+        &self,
+        request: Request<admin::ListPaymentsRequest>,
+    ) -> Result<Response<admin::ListPaymentsResponse>, Status> {
+        self.calls
+            .list_payments
+            .count(async {
+                let (within, request) = (deadline::within(request.metadata()), request.get_ref());
+                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+                let filter = validate::payment_filter(request).map_err(Failure::from)?;
+                let (token, shown) = (&request.page_token, format!("{filter:?}"));
+                let read = move |view: &RocksView, from: &[u8]| {
+                    view.payments_page(from, size, filter.gateway.as_ref(), |payment| filter.pick(view, payment))
+                };
+                let (mark, payments, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
+                let to_wire = |(payment, refund): &(_, Option<_>)| wire::payment(payment, refund.as_ref().map(wire::refund));
+                let payments = payments.iter().map(to_wire).collect();
+                Ok(Response::new(admin::ListPaymentsResponse { mark: Some(mark), payments, next_page_token }))
+            })
+            .await
+    }
+
+    async fn list_series(
+        &self,
+        request: Request<admin::ListSeriesRequest>,
+    ) -> Result<Response<admin::ListSeriesResponse>, Status> {
+        self.calls
+            .list_series
+            .count(async {
+                let within = deadline::within(request.metadata());
+                let (mark, series) = self.handler.read(Consistency::Linearizable, within, |view| view.all_series()).await?;
+                let series = series.iter().map(wire::series).collect();
+                Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
+            })
+            .await
+    }
+
+    type ScanLedgerStream = BoxStream<'static, Result<admin::ScanLedgerResponse, Status>>;
+
+    /// Runs on its own blocking thread, because a scan takes time in proportion to the ledger's
+    /// size and waits (within limits) for its reader.
+    async fn scan_ledger(
+        &self,
+        _request: Request<admin::ScanLedgerRequest>,
+    ) -> Result<Response<Self::ScanLedgerStream>, Status> {
+        let call = self.calls.scan_ledger.start();
+        let permit = match self.exports.begin() {
+            Ok(permit) => permit,
+            Err(failure) => return Err(ended(call, failure)),
+        };
+        let scan = self.node().ledger().scan();
+        let node_id = self.node().status().node_id;
+        let handler = self.handler.clone();
+        let records = permit.of_blocking(limits::LONG_ANSWER_RECORDS_AHEAD, move |sender| {
+            send_scan(&scan, node_id, sender).unwrap_or_else(|error| Err(handler.stop_for(error).status()))
+        });
+        Ok(Response::new(call.until_the_end_of(records)))
+    }
+
+    type ExportLogStream = BoxStream<'static, Result<admin::ExportLogResponse, Status>>;
+
+    async fn export_log(&self, request: Request<admin::ExportLogRequest>) -> Result<Response<Self::ExportLogStream>, Status> {
+        let call = self.calls.export_log.start();
+        let permit = match self.exports.begin() {
+            Ok(permit) => permit,
+            Err(failure) => return Err(ended(call, failure)),
+        };
+        let from = request.into_inner().from_index;
+        let Some(applied) = self.node().status().applied else {
+            return Ok(Response::new(call.until_the_end_of(stream::empty())));
+        };
+        // Read the first page now, so that an unavailable start index fails the call itself.
+        let first = match self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await {
+            Ok(first) => first,
+            Err(error) => return Err(ended(call, unexported(&self.handler, error))),
+        };
+        let entries = export(self.handler.clone(), first, applied.index);
+        let entries = permit.of_stream(from, entries, limits::LONG_ANSWER_RECORDS_AHEAD, |entry| entry.log_index + 1);
+        Ok(Response::new(call.until_the_end_of(entries)))
+    }
+
+    type ExportAuditStream = BoxStream<'static, Result<admin::ExportAuditResponse, Status>>;
+
+    async fn export_audit(
+        &self,
+        request: Request<admin::ExportAuditRequest>,
+    ) -> Result<Response<Self::ExportAuditStream>, Status> {
+        let call = self.calls.export_audit.start();
+        let (within, from) = (deadline::within(request.metadata()), request.into_inner().from_index);
+        let begun = async {
+            let permit = self.exports.begin()?;
+            let end = audit_stream::end_of_history(&self.handler, from, within).await?;
+            let records = audit_stream::export(self.handler.clone(), from, end);
+            Ok(permit.of_stream(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1))
+        };
+        match begun.await {
+            Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
+            Err(failure) => Err(ended(call, failure)),
+        }
+    }
+
+    type WatchLedgerStream = BoxStream<'static, Result<admin::WatchLedgerResponse, Status>>;
+
+    async fn watch_ledger(
+        &self,
+        request: Request<admin::WatchLedgerRequest>,
+    ) -> Result<Response<Self::WatchLedgerStream>, Status> {
+        let call = self.calls.watch_ledger.start();
+        let (within, request) = (deadline::within(request.metadata()), request.into_inner());
+        let from = request.from_index;
+        let begun = async {
+            let permit = self.watches.begin()?;
+            audit_stream::end_of_history(&self.handler, from, within).await?;
+            audit_stream::same_history(&self.handler, from, &request.after).await?;
+            let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
+            Ok(permit.of_stream(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
+        };
+        match begun.await {
+            Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
+            Err(failure) => Err(ended(call, failure)),
+        }
+    }
+
+    async fn list_digests(
+        &self,
+        request: Request<admin::ListDigestsRequest>,
+    ) -> Result<Response<admin::ListDigestsResponse>, Status> {
+        self.calls
+            .list_digests
+            .count(async {
+                let digests = self.node().recent_digests(request.into_inner().from_index);
+                let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
+                let digests =
+                    digests.map(|(log_index, digest)| admin::IndexDigest { log_index, digest: digest.to_string() }).collect();
+                Ok(Response::new(admin::ListDigestsResponse { digests }))
+            })
+            .await
+    }
+}
+
+/// Records a call that failed before its stream started.
+fn ended(call: Call, failure: Failure) -> Status {
+    let status = failure.status();
+    call.end(status.code());
+    status
+}
