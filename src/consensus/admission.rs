@@ -1,34 +1,41 @@
-//! Who may still join the proposer's lines as they fill up. Money that was paid is shed last: a buyer who was told to come back
-//! later has lost a moment, a payment that finds no entrance has no stamps.
+//! Admission control for the proposer's priority queue: load shedding by priority class.
 //!
-//! Each class has a bound on what waits in *all* lines when a call comes, and the bounds are nested. So whenever a call of one class is
-//! let in, one of any higher class that came at that moment would be, too, of whatever size (a call is at most
-//! `BATCH_COMMANDS_MAX` commands beyond the bound). Money that shares a call with other commands is bounded as new orders are, so
-//! that nobody takes the room of payments for a thousand orders beside one: whoever wants it to be shed last sends it alone.
+//! Payments are shed last. A buyer whose order is shed only has to retry, but a buyer whose payment
+//! is shed has paid and has no stamps.
 //!
-//! A follower's batch is bounded at the leader by what is in it, whatever the follower says; what the leader sheds, the follower's
-//! callers are told at once. Coalesced orders and batches look the same there: both are bounded as new orders.
+//! Each class has a limit on the commands queued in *all* lanes when a request arrives, and the
+//! limits are nested. So whenever a request is admitted, a higher-priority request of any size
+//! would be too (a request overshoots the limit by at most `BATCH_COMMANDS_MAX` commands). A
+//! request that mixes payments with other commands has the limit of new orders, so that a thousand
+//! orders cannot use the capacity reserved for payments by carrying one. To be shed last, send
+//! payments alone.
 //!
-//! Most of an overload never gets here: no more new orders are let in at the port than are answered in time (`transport::order_limit`).
+//! The leader classifies a forwarded batch by its contents and does not rely on the follower. If it
+//! sheds the batch, the follower rejects the requests at once. The leader cannot tell coalesced
+//! orders from client batches, so both have the limit of new orders.
 //!
-//! Reads are shed after stamping and before new orders. They have bounds of their own (`READS_WAITING_MAX`), because they wait
-//! elsewhere and take nothing from the log: while one of these is reached, neither new orders nor batches are let in.
+//! Most overload is shed earlier: the adaptive concurrency limit in `transport::admission` admits
+//! only as many new orders as complete in time.
+//!
+//! Reads are shed after new orders and before stamping. They have their own limit
+//! (`READS_WAITING_MAX`) because they wait elsewhere and do not use the log. While that limit is
+//! reached, new orders and batches are shed too.
 
 use crate::counters::{Counter, Gauge};
 use crate::domain::Command;
 use crate::limits;
 
-/// In the order in which they are shed, last first.
+/// Priority class of a request, highest first. The lowest class is shed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// Money that moved already: payments and settled refunds, one or many. And the operator's own commands: few, and what opens
-    /// stock must not wait for stock.
+    /// Payments and refund settlements, one or many: the money has already moved. Also operator
+    /// commands, which are few, and which must not wait behind orders when they open new stock.
     Confirmation,
-    /// One command on an order that is there: stamping, voiding, cancelling.
+    /// One command on an existing order: stamp, void or cancel.
     Stamping,
-    /// One new order; and several commands with money among them.
+    /// One new order, or several commands of which only some are confirmations.
     NewOrder,
-    /// Several commands without money in them: its sender has time, or would not have collected them.
+    /// Several commands and no confirmation. A client that batches is not in a hurry.
     Batch,
 }
 
@@ -45,7 +52,7 @@ impl Class {
         }
     }
 
-    /// Of calls that a follower let in and sends together.
+    /// Classifies a batch of requests that a follower admitted and forwarded together.
     pub(super) fn of_forwarded(commands: &[Command]) -> Self {
         if commands.iter().all(confirms) {
             Self::Confirmation
@@ -56,7 +63,7 @@ impl Class {
         }
     }
 
-    /// Not let in while reads are turned away.
+    /// Whether this class is shed whenever reads are.
     pub(crate) fn is_below_reads(self) -> bool {
         self >= Self::NewOrder
     }
@@ -71,7 +78,7 @@ impl Class {
         }
     }
 
-    /// Commands of all classes, in all lines, from which on a call is turned away.
+    /// Queue depth, in commands over all lanes, at which a request of this class is shed.
     #[must_use]
     pub fn queue_commands_max(self) -> usize {
         match self {
@@ -83,7 +90,8 @@ impl Class {
     }
 }
 
-/// What is refused first when the disks are low: orders that are not there yet. Beside money that was paid they are let in with it.
+/// Whether the request is rejected when disk space is low: it places orders and carries no
+/// confirmation. Orders that come with a payment are admitted with it.
 pub(super) fn is_new_work(commands: &[Command]) -> bool {
     let places = |command: &Command| matches!(command, Command::PlaceOrder { .. });
     commands.iter().any(places) && !commands.iter().any(confirms)
@@ -103,7 +111,7 @@ fn confirms(command: &Command) -> bool {
     }
 }
 
-/// Calls, by class.
+/// One request counter per priority class.
 #[derive(Debug, Default)]
 pub struct ByClass([Counter; Class::ALL.len()]);
 
@@ -114,21 +122,21 @@ impl ByClass {
     }
 }
 
-/// Commands that wait to be proposed, by the line that they stand in.
+/// Number of queued commands in each lane of the priority queue.
 #[derive(Debug, Default)]
 pub struct Waiting([Gauge; Class::ALL.len()]);
 
 impl Waiting {
     pub(super) fn set(&self, commands: [usize; Class::ALL.len()]) {
-        self.0.iter().zip(commands).for_each(|(line, commands)| line.set(commands));
+        self.0.iter().zip(commands).for_each(|(lane, commands)| lane.set(commands));
     }
 
     #[must_use]
-    pub fn of(&self, line: Class) -> u64 {
-        self.0[line as usize].get()
+    pub fn of(&self, lane: Class) -> u64 {
+        self.0[lane as usize].get()
     }
 
-    /// In all lines.
+    /// Total over all lanes.
     #[must_use]
     pub fn get(&self) -> u64 {
         self.0.iter().map(Gauge::get).sum()
@@ -156,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_is_of_the_class_of_what_it_carries() {
+    fn request_is_classified_by_its_commands() {
         let cancel = || Command::CancelOrder { order: order() };
         for (commands, class) in [
             (vec![pay()], Class::Confirmation),
@@ -174,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_followers_batch_is_of_the_class_of_the_least_in_it() {
+    fn forwarded_batch_takes_the_class_of_its_lowest_command() {
         let cancel = || Command::CancelOrder { order: order() };
         for (commands, class) in [
             (vec![pay(), pay()], Class::Confirmation),
@@ -188,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn new_work_is_what_places_orders_and_carries_no_money() {
+    fn new_work_places_orders_and_carries_no_confirmation() {
         let cancel = || Command::CancelOrder { order: order() };
         let new = [vec![place()], vec![place(), place()], vec![cancel(), place()]];
         let rest = [
@@ -203,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_class_has_room_every_higher_one_has() {
+    fn queue_limits_are_nested_by_priority() {
         assert!(Class::ALL.is_sorted_by(|higher, lower| higher.queue_commands_max() > lower.queue_commands_max()));
         assert!(Class::Batch.queue_commands_max() >= 2 * limits::STREAM_COMMANDS_IN_FLIGHT_MAX);
     }

@@ -1,4 +1,6 @@
-//! What callers of [`Node`](super::Node) see: settings, answers, status and errors. No openraft type leaves `consensus`.
+//! Public types of [`Node`](super::Node): settings, results, status and errors.
+//!
+//! No openraft type leaves `consensus`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,40 +9,44 @@ use crate::domain::Reply;
 use crate::limits;
 use crate::storage::{LogPosition, StateDigest, StorageError};
 
-/// This node's own, Unix milliseconds: `clock::unix_ms` in production, virtual time in simulation. Asked when an entry is proposed,
-/// when the leader looks whether orders have expired, and when a peer is answered; never when an entry is applied.
+/// The node's wall clock in Unix milliseconds: `clock::unix_ms` in production, virtual time in
+/// simulation. It is read to propose an entry, to check for expired orders and to respond to a
+/// peer, but never to apply an entry.
 pub type Clock = Arc<dyn Fn() -> u64 + Send + Sync>;
 
-/// What an operator may set. Bounds that nobody should have to set are in `limits`.
+/// Settings that an operator may change. Fixed limits are in `limits`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSettings {
-    /// From 1. Minted once, never reused.
+    /// At least 1. An id is assigned once and never reused.
     pub node_id: u64,
     pub cluster_name: String,
-    /// Shorter than `election_timeout_min`.
+    /// Heartbeat interval. Must be shorter than `election_timeout_min`.
     pub heartbeat: Duration,
-    /// An election starts so long after the leader's lease ended, at the earliest. Shorter than `election_timeout_max`.
+    /// Minimum delay from the end of the leader's lease to an election. Must be shorter than
+    /// `election_timeout_max`.
     pub election_timeout_min: Duration,
-    /// Also the leader's lease: the longest pause after a leader dies is about this and `election_timeout_min` together.
+    /// Maximum election timeout, and also the leader's lease. The longest pause after a leader dies
+    /// is about this plus `election_timeout_min`.
     pub election_timeout_max: Duration,
     /// Log entries between two snapshots.
     pub snapshot_after_entries: u64,
-    /// Log entries kept behind a snapshot, so that a node that was away for a while needs no snapshot.
+    /// Log entries kept behind a snapshot, so that a node that was briefly down can catch up
+    /// without one.
     pub entries_kept_after_snapshot: u64,
-    /// Log entries in one AppendEntries message.
+    /// Maximum log entries in one AppendEntries message.
     pub append_entries_max: u64,
-    /// Log entries of commands that this node has proposed and that are not applied yet.
+    /// Maximum command entries that this node has proposed and not yet applied.
     pub entries_in_flight_max: usize,
 }
 
 impl NodeSettings {
-    /// A member that has not answered the leader's heartbeats for so long does not answer.
+    /// A member that has acknowledged no heartbeat for this long counts as unreachable.
     pub(super) fn member_heard_within(&self) -> Duration {
         self.election_timeout_max.max(limits::MEMBER_HEARD_WITHIN)
     }
 }
 
-/// What the configuration of consensus must have, and a test may leave out.
+/// A Raft setting that production requires and that a test may turn off.
 #[cfg(debug_assertions)]
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,80 +56,80 @@ pub enum Safeguard {
     QuorumLossProbe,
 }
 
-/// Answers to one [`Node::submit`](super::Node::submit): `replies[i]` answers `commands[i]`.
+/// Result of one [`Node::submit`](super::Node::submit): `replies[i]` belongs to `commands[i]`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Submitted {
-    /// Raft term of the leader that answered.
+    /// Raft term of the leader that replied.
     pub term: u64,
     pub replies: Vec<Reply>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Consistency {
-    /// Nothing that was answered before the call is missing.
+    /// The read sees every write that was acknowledged before it began.
     Linearizable,
-    /// What this node has applied.
+    /// The read sees whatever this node has applied.
     Stale,
 }
 
-/// A state of the ledger to read from.
+/// A view of the ledger to read from.
 #[derive(Debug, Clone)]
 pub struct Read<V> {
     pub view: V,
-    /// The log index that the view is the state after.
+    /// Index of the last log entry that the view includes.
     pub index: u64,
-    /// The term this node is in.
+    /// This node's current term.
     pub term: u64,
 }
 
-/// What a [`Node::submit`](super::Node::submit) that got no replies can mean.
+/// Failure of [`Node::submit`](super::Node::submit), classified by its possible effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// Nothing was proposed, and nothing will be: send it again.
+    /// Nothing was or will be proposed. The request is safe to retry.
     #[error("not done: {reason}")]
     Retry { leader: Option<u64>, reason: RetryReason },
-    /// It may have happened, or happen yet: ask by id, or send it again.
+    /// The request may have taken effect, or may yet. Look it up by id, or retry.
     #[error("unknown: {reason}")]
     Unknown { leader: Option<u64>, reason: UnknownReason },
-    /// This node cannot go on. It may have happened.
+    /// This node has stopped. The request may have taken effect.
     #[error("the node has stopped: {0}")]
     Stopped(String),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RetryReason {
-    /// Nobody leads, or the leader hears no majority.
-    #[error("no leader with a majority is known")]
+    /// There is no leader, or the leader cannot reach a quorum.
+    #[error("no leader with a quorum is known")]
     NoLeader,
-    #[error("the leader does not answer")]
+    #[error("the leader is unreachable")]
     LeaderUnreachable,
-    #[error("too much is waiting already")]
+    #[error("the node is overloaded: too many requests are queued")]
     Overloaded,
-    /// Of a new order.
-    #[error("too few of the nodes have room on their disks for new orders")]
+    /// Applies only to new orders.
+    #[error("too few nodes have enough disk space to accept new orders")]
     DiskLow,
-    /// It waited as long as it was given.
-    #[error("its time was over before anything was done")]
+    /// The request was admitted, but its deadline passed while it waited.
+    #[error("the deadline passed before the request was processed")]
     NotInTime,
     #[error("the node is stopping")]
     Draining,
-    /// Another node has what most have.
-    #[error("the ledger of this node is not the one that most nodes hold")]
+    /// This node's ledger has diverged from the majority's. Retry on another node.
+    #[error("this node's ledger differs from the majority's")]
     LedgerDiffers,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownReason {
-    /// Proposed, and not answered in time.
-    #[error("no answer within the deadline")]
+    /// The request was proposed, but the deadline passed before the result arrived.
+    #[error("no response before the deadline")]
     Deadline,
-    #[error("the leader changed while it was under way")]
+    #[error("the leader changed while the request was in flight")]
     LeaderChanged,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// Send it again.
+    /// The read is safe to retry.
     #[error("not done: {reason}")]
     Retry { leader: Option<u64>, reason: RetryReason },
     #[error("the node has stopped: {0}")]
@@ -142,9 +148,9 @@ pub enum StartError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InitError {
-    #[error("the cluster is initialised already")]
+    #[error("the cluster is already initialised")]
     AlreadyInitialized,
-    /// The list of members is of no use.
+    /// The member list is invalid.
     #[error("members: {0}")]
     Members(String),
     #[error("the node has stopped: {0}")]
@@ -153,14 +159,15 @@ pub enum InitError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
-    /// Only the leader can hand over.
-    #[error("this node does not lead")]
+    /// Only the leader can transfer leadership.
+    #[error("this node is not the leader")]
     NotLeader { leader: Option<u64> },
-    /// Not a voter, or this node itself.
-    #[error("node {0} cannot lead")]
+    /// The target is not a voter, or is this node.
+    #[error("node {0} is not eligible to take over leadership")]
     NotEligible(u64),
-    /// No other voter is caught up, or it did not take over in time. This node may still lead.
-    #[error("leadership did not move within the deadline")]
+    /// No other voter is caught up, or the target did not take over in time. This node may still be
+    /// the leader.
+    #[error("leadership was not transferred before the deadline")]
     Deadline,
     #[error("the node has stopped: {0}")]
     Stopped(String),
@@ -168,10 +175,10 @@ pub enum TransferError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// It goes on being built.
-    #[error("no snapshot within the deadline")]
+    /// The build continues in the background.
+    #[error("the snapshot was not built before the deadline")]
     Deadline,
-    #[error("nothing is applied yet")]
+    #[error("no log entry has been applied yet")]
     NothingApplied,
     #[error("the node has stopped: {0}")]
     Stopped(String),
@@ -179,20 +186,21 @@ pub enum SnapshotError {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExportError {
-    /// The log no longer reaches back that far.
+    /// The requested entries have been purged.
     #[error("the log starts at index {first_index}")]
     Purged { first_index: u64 },
     #[error(transparent)]
     Storage(#[from] StorageError),
 }
 
-/// Why a peer's call has no answer.
+/// Failure to handle a peer's RPC.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PeerError {
-    /// Not now and not here (a message that cannot be read, a read that no quorum confirms): nothing happened.
+    /// The RPC was rejected and had no effect: for example an undecodable message, or a read that
+    /// no quorum confirmed.
     #[error("refused: {0}")]
     Refused(String),
-    /// It may have happened.
+    /// The RPC may have taken effect.
     #[error("unknown: {0}")]
     Unknown(String),
     #[error("the node has stopped: {0}")]
@@ -201,7 +209,8 @@ pub enum PeerError {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// Has neither log nor vote: waits for `initialize` here, or for a leader's first message.
+    /// The node has neither a log nor a vote. It waits for `initialize`, or for a leader's first
+    /// message.
     Uninitialized,
     Learner,
     Follower,
@@ -210,21 +219,25 @@ pub enum Role {
     Shutdown,
 }
 
-/// What this node knows, at once. Each value by itself is true; together they may be of slightly different moments.
+/// This node's view of the cluster, read without waiting. Each field is accurate, but the fields
+/// may be sampled at slightly different moments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
     pub node_id: u64,
     pub role: Role,
     pub term: u64,
-    /// For whom this node voted in `term`.
+    /// The node that this node voted for in `term`.
     pub voted_for: Option<u64>,
-    /// Whom this node takes for the leader, also long after that node has died: Pre-Vote keeps the term.
+    /// The last known leader. It can stay set long after that node has died, because Pre-Vote keeps
+    /// the term unchanged.
     pub leader: Option<u64>,
-    /// There is a leader: see [`Node::hears_leader`](super::Node::hears_leader).
+    /// This node is in contact with a leader: see
+    /// [`Node::hears_leader`](super::Node::hears_leader).
     pub hears_leader: bool,
     pub last_log_index: Option<u64>,
     pub committed: Option<LogPosition>,
-    /// As the leader last said: ahead of `committed` while this node's log lacks entries.
+    /// Commit position that the leader last reported. It is ahead of `committed` while this node's
+    /// log lacks entries.
     pub leader_committed: Option<LogPosition>,
     pub applied: Option<LogPosition>,
     pub snapshot: Option<LogPosition>,
@@ -232,21 +245,22 @@ pub struct NodeStatus {
     /// State digest at `applied`.
     pub digest: StateDigest,
     pub members: Vec<MemberStatus>,
-    /// The voters are being changed, or a leader left that half done.
+    /// The cluster is in a joint configuration: a membership change is in progress, or a leader
+    /// left one unfinished.
     pub joint: bool,
-    /// This node was a member and is none any more, as far as it has applied the log: it never will be again.
+    /// According to the applied log, this node was removed from the cluster. Removal is permanent.
     pub removed: bool,
-    /// The cluster has been initialised, as far as this node has heard.
+    /// The cluster has been initialised, as far as this node knows.
     pub initialized: bool,
-    /// It is drained, or stopping.
+    /// This node is drained or stopping.
     pub draining: bool,
-    /// This node's disk has less room than its floor.
+    /// This node's free disk space is below its floor.
     pub disk_low: bool,
-    /// The leader refuses new orders, here too, because too few disks have room.
+    /// The leader rejects new orders, on every node, because too few nodes have enough disk space.
     pub refuses_new_orders: bool,
-    /// Members hold different ledgers, and no majority holds the same: nobody knows who is right.
+    /// The members' ledgers differ and no majority agrees, so the correct one is unknown.
     pub ledgers_disagree: bool,
-    /// Why the node stopped, if it did by itself. It must be restarted, or replaced.
+    /// The fatal error that stopped the node, if any. The node must be restarted or replaced.
     pub fatal: Option<String>,
 }
 
@@ -256,14 +270,15 @@ impl NodeStatus {
         self.role == Role::Leader
     }
 
-    /// Committed entries that this node knows of and has not applied, those that it has yet to be sent among them.
+    /// Number of entries known to be committed but not applied here, including those that this node
+    /// has not received yet.
     #[must_use]
     pub fn apply_lag(&self) -> u64 {
         let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
         index(self.committed).max(index(self.leader_committed)).saturating_sub(index(self.applied))
     }
 
-    /// Of this node itself: see [`MemberStatus::ledger_differs`].
+    /// [`MemberStatus::ledger_differs`] for this node.
     #[must_use]
     pub fn ledger_differs(&self) -> Option<u64> {
         self.members.iter().find(|member| member.node_id == self.node_id)?.ledger_differs
@@ -276,14 +291,15 @@ pub struct MemberStatus {
     pub peer_address: String,
     pub client_address: String,
     pub voter: bool,
-    /// On the leader: it has answered lately.
+    /// On the leader: whether the member has responded recently.
     pub heard: Option<bool>,
-    /// On the leader: the last log index known to be on that member's disk.
+    /// On the leader: the last log index known to be on the member's disk.
     pub matched: Option<u64>,
-    /// On the leader: how far that member's clock is ahead of the time that the cluster goes by, milliseconds.
+    /// On the leader: how far the member's clock is ahead of cluster time, in milliseconds.
     pub clock_ahead_ms: Option<i64>,
-    /// On the leader: its disk has less room than its floor.
+    /// On the leader: whether the member's free disk space is below its floor.
     pub disk_low: Option<bool>,
-    /// Most voters hold another ledger than this member, as this node has found; the log index as of which it first did.
+    /// The log index at which this node first saw the member's ledger differ from that of a
+    /// majority of the voters. `None` if it does not differ.
     pub ledger_differs: Option<u64>,
 }

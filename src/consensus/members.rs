@@ -1,8 +1,8 @@
-//! What a change of the membership would do, and whether it may: arithmetic, no I/O.
+//! Planning and safety checks for membership changes. Pure logic, without I/O.
 //!
-//! A change goes from one set of voters to another through a joint configuration, which both sets must agree to: so the present
-//! voters must have a majority that answers, and those of afterwards too. What a leader left half done is finished by the same
-//! change, and by no other.
+//! A change moves from one voter set to another through a joint configuration, which needs a quorum
+//! of both. So the current and the future voters must each have a reachable quorum. If a leader
+//! left a change unfinished, only the same change is accepted, and it finishes the job.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,9 +14,9 @@ use crate::storage::cluster::ClusterRefusal;
 pub enum MemberChange {
     /// A learner becomes a voter.
     Promote { node_id: u64 },
-    /// A voter or learner is a member no more, for ever.
+    /// A voter or learner is removed permanently.
     Remove { node_id: u64 },
-    /// A learner becomes a voter, and a voter is a member no more, in one change.
+    /// A learner becomes a voter and a voter is removed, in one change.
     Replace { old: u64, new: u64 },
 }
 
@@ -43,12 +43,12 @@ impl fmt::Display for MemberChange {
         match self {
             Self::Promote { node_id } => write!(f, "promoting node {node_id}"),
             Self::Remove { node_id } => write!(f, "removing node {node_id}"),
-            Self::Replace { old, new } => write!(f, "replacing node {old} by node {new}"),
+            Self::Replace { old, new } => write!(f, "replacing node {old} with node {new}"),
         }
     }
 }
 
-/// A set of voters, and those of them that answer the leader, which is one.
+/// A voter set and its members that the leader can reach. The leader counts as reachable.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Quorum {
     pub voters: Vec<u64>,
@@ -56,7 +56,7 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// More than half.
+    /// The quorum size: more than half of the voters.
     #[must_use]
     pub fn size(&self) -> usize {
         self.voters.len() / 2 + 1
@@ -67,7 +67,7 @@ impl Quorum {
         self.heard.len() >= self.size()
     }
 
-    /// How many more of those that answer may be lost.
+    /// How many more reachable voters can fail without losing the quorum.
     #[must_use]
     pub fn tolerance(&self) -> usize {
         self.heard.len().saturating_sub(self.size())
@@ -83,30 +83,30 @@ impl fmt::Display for Quorum {
     }
 }
 
-/// What a change does.
+/// The effect of a membership change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberPlan {
     pub change: MemberChange,
     pub before: Quorum,
     pub after: Quorum,
-    /// Nothing is left to do.
+    /// The change has already been made.
     pub is_done: bool,
-    /// A leader began it, and did not come to its end.
+    /// A leader started the change and did not finish it.
     pub is_begun: bool,
 }
 
 /// Why a change was not made, in order of precedence.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MemberError {
-    #[error("this node does not lead")]
+    #[error("this node is not the leader")]
     NotLeader { leader: Option<u64> },
-    #[error("a change of the membership is under way: {0}")]
+    #[error("a membership change is in progress: {0}")]
     InProgress(String),
-    #[error("node {0} is no member")]
+    #[error("node {0} is not a member")]
     Unknown(u64),
     #[error("{0}")]
     Full(String),
-    #[error("node {node_id} lacks {lag} log entries, at most {} may be lacking", limits::PROMOTE_LAG_ENTRIES_MAX)]
+    #[error("node {node_id} is {lag} log entries behind; the limit is {}", limits::PROMOTE_LAG_ENTRIES_MAX)]
     Behind { node_id: u64, lag: u64 },
     #[error("node {0} does not answer the leader")]
     Silent(u64),
@@ -114,41 +114,42 @@ pub enum MemberError {
     QuorumAtRisk(String),
     #[error("{0}")]
     Token(#[from] ClusterRefusal),
-    /// It may have happened, or happen yet.
-    #[error("the membership did not change within the deadline")]
+    /// The change may have taken effect, or may yet.
+    #[error("the membership did not change before the deadline")]
     Deadline,
-    /// It may have happened, or happen yet.
-    #[error("the leader changed while the membership did")]
+    /// The change may have taken effect, or may yet.
+    #[error("the leader changed during the membership change")]
     LeaderChanged,
     #[error("the node has stopped: {0}")]
     Stopped(String),
 }
 
 impl MemberError {
-    /// A leader that has just taken office says it of members that it has not heard yet.
+    /// Whether a newly elected leader may return this error only because some members have not
+    /// responded to it yet.
     pub(super) fn may_be_for_want_of_news(&self) -> bool {
         matches!(self, Self::Behind { .. } | Self::Silent(_) | Self::QuorumAtRisk(_))
     }
 }
 
-/// What the leader knows when it is asked.
+/// The leader's view of the membership when a change is requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct MemberFacts {
-    /// One; two while a change is under way, the later last.
+    /// One set; during a joint configuration two, the new one last.
     pub(super) voter_sets: Vec<BTreeSet<u64>>,
     pub(super) members: BTreeSet<u64>,
-    /// Those that answer, the leader among them.
+    /// Reachable members, including the leader.
     pub(super) heard: BTreeSet<u64>,
-    /// Those that hold another ledger than most (`digest_watch`).
-    pub(super) odd: BTreeSet<u64>,
-    /// Log entries that a member is not known to have.
+    /// Members whose ledger differs from the majority's (`node::tasks::divergence`).
+    pub(super) diverged: BTreeSet<u64>,
+    /// For each member, the number of log entries that it is not known to have.
     pub(super) lag: BTreeMap<u64, u64>,
-    /// Every id that was ever given is below.
+    /// Every id assigned so far is lower than this.
     pub(super) next_node_id: u64,
 }
 
 impl MemberFacts {
-    /// Voters of the last set: those that a change under way leads to.
+    /// The newest voter set: the target of a change in progress.
     fn voters(&self) -> BTreeSet<u64> {
         self.voter_sets.last().cloned().unwrap_or_default()
     }
@@ -169,10 +170,10 @@ impl MemberFacts {
         if self.is_joint() && after != self.voters() {
             let (from, to) = (shown(&before), shown(&self.voters()));
             return Err(MemberError::InProgress(format!(
-                "from voters {from} to voters {to}, left half done: give the command again that began it"
+                "from voters {from} to voters {to}, left unfinished: run the command that started it again"
             )));
         }
-        // Of the ids below, one that is no member was.
+        // An assigned id that is not a member must have been removed.
         let was_removed = |node_id: u64| !self.members.contains(&node_id) && (1..self.next_node_id).contains(&node_id);
         let known = |node_id: u64| self.members.contains(&node_id);
         if let Some(promoted) = change.promotes().filter(|node_id| !known(*node_id)) {
@@ -185,15 +186,15 @@ impl MemberFacts {
             && !self.is_joint()
             && known(old)
         {
-            // It would only remove the one, or only promote the other.
+            // Otherwise the replacement would be only a removal, or only a promotion.
             if before.contains(&new) {
                 return Err(MemberError::QuorumAtRisk(format!(
-                    "{change}, which is a voter already, leaves {}",
+                    "{change}, which is already a voter, leaves {}",
                     self.quorum(&after)
                 )));
             }
             if !before.contains(&old) {
-                return Err(MemberError::QuorumAtRisk(format!("{change}: node {old} has no vote to give up")));
+                return Err(MemberError::QuorumAtRisk(format!("{change}: node {old} is not a voter")));
             }
         }
         let plan = MemberPlan {
@@ -212,10 +213,10 @@ impl MemberFacts {
     fn check(&self, plan: &MemberPlan) -> Result<(), MemberError> {
         let change = plan.change;
         if plan.after.voters.len() > limits::MEMBERS_MAX {
-            let message = format!("{change} leaves {} voters, at most {} may be", plan.after.voters.len(), limits::MEMBERS_MAX);
+            let message = format!("{change} leaves {} voters; the limit is {}", plan.after.voters.len(), limits::MEMBERS_MAX);
             return Err(MemberError::Full(message));
         }
-        // A voter is none that is waited for.
+        // Only a learner has to catch up first, and only if the change has not started.
         let learner = change.promotes().filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
         let lag = learner.map(|node_id| (node_id, self.lag.get(&node_id).copied().unwrap_or(u64::MAX)));
         if let Some((node_id, lag)) = lag.filter(|(_, lag)| *lag > limits::PROMOTE_LAG_ENTRIES_MAX) {
@@ -225,19 +226,20 @@ impl MemberFacts {
             return Err(MemberError::Silent(node_id));
         }
         if !plan.before.holds() {
-            return Err(MemberError::QuorumAtRisk(format!("{change} must be agreed to by {}", plan.before)));
+            return Err(MemberError::QuorumAtRisk(format!("{change} needs the agreement of {}", plan.before)));
         }
-        // Without a voter there is no quorum, whoever answers.
+        // An empty voter set has no quorum.
         if plan.after.voters.is_empty() || !plan.after.holds() {
             return Err(MemberError::QuorumAtRisk(format!("{change} leaves {}", plan.after)));
         }
-        // Without a majority of sound ledgers nobody could tell any more which is right. What was begun has no way back.
-        let odd: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.odd.contains(voter)).collect();
-        let is_outvoted = plan.after.voters.len() - odd.len() >= plan.after.size();
-        if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| odd.contains(&learner))) {
-            let (voters, odd) = (plan.after.voters.len(), shown(&odd));
+        // Without a majority of healthy ledgers, the correct one could no longer be identified. A
+        // change that has already started cannot be undone, so it is exempt.
+        let diverged: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.diverged.contains(voter)).collect();
+        let is_outvoted = plan.after.voters.len() - diverged.len() >= plan.after.size();
+        if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner))) {
+            let (voters, diverged) = (plan.after.voters.len(), shown(&diverged));
             return Err(MemberError::QuorumAtRisk(format!(
-                "{change} leaves {voters} voters, with a wrong ledger on node {odd}"
+                "{change} leaves {voters} voters, with a diverged ledger on node {diverged}"
             )));
         }
         Ok(())
@@ -252,14 +254,14 @@ fn shown(voters: &BTreeSet<u64>) -> String {
 mod tests {
     use super::*;
 
-    /// Voters 1 to `voters`, and learner 9; those of `heard` answer.
+    /// Voters 1 to `voters` and learner 9, of which `heard` are reachable.
     fn facts(voters: u64, heard: &[u64]) -> MemberFacts {
         let members: BTreeSet<u64> = (1..=voters).chain([9]).collect();
         MemberFacts {
             voter_sets: vec![(1..=voters).collect()],
             members,
             heard: heard.iter().copied().collect(),
-            odd: BTreeSet::new(),
+            diverged: BTreeSet::new(),
             lag: [(9, 0)].into(),
             next_node_id: 12,
         }
@@ -273,20 +275,20 @@ mod tests {
     const PROMOTE_9: MemberChange = MemberChange::Promote { node_id: 9 };
 
     #[test]
-    fn a_change_that_would_lose_the_quorum_is_refused_with_its_arithmetic() {
+    fn change_that_loses_the_quorum_is_rejected_with_the_counts() {
         let table = [
             (facts(3, &[1, 2]), REMOVE_2, "removing node 2 leaves 2 voters, quorum 2, of which 1 is reachable: refused"),
             (
                 facts(3, &[1, 9]),
                 PROMOTE_9,
-                "promoting node 9 must be agreed to by 3 voters, quorum 2, of which 1 is reachable: refused",
+                "promoting node 9 needs the agreement of 3 voters, quorum 2, of which 1 is reachable: refused",
             ),
             (
                 facts(1, &[1, 9]),
                 MemberChange::Remove { node_id: 1 },
                 "removing node 1 leaves 0 voters, quorum 1, of which 0 are reachable: refused",
             ),
-            (facts(7, &[1, 2, 3, 4, 5, 6, 7, 9]), PROMOTE_9, "promoting node 9 leaves 8 voters, at most 7 may be"),
+            (facts(7, &[1, 2, 3, 4, 5, 6, 7, 9]), PROMOTE_9, "promoting node 9 leaves 8 voters; the limit is 7"),
         ];
         for (facts, change, told) in table {
             assert_eq!(refused(&facts, change), told);
@@ -294,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_keeps_the_quorum_is_planned() {
+    fn change_that_keeps_the_quorum_is_planned() {
         let plan = facts(3, &[1, 3]).plan(REMOVE_2).unwrap();
         assert_eq!((plan.before.tolerance(), plan.after.tolerance(), plan.is_done), (0, 0, false));
         assert_eq!(plan.after.to_string(), "2 voters, quorum 2, of which 2 are reachable");
@@ -306,48 +308,52 @@ mod tests {
     }
 
     #[test]
-    fn a_ledger_that_differs_gets_no_vote_and_stays_outvoted() {
-        let with_odd = |node_id| MemberFacts { odd: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
+    fn diverged_node_is_not_promoted_and_stays_a_minority() {
+        let with_diverged = |node_id| MemberFacts { diverged: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
         assert_eq!(
-            refused(&with_odd(9), PROMOTE_9),
-            "promoting node 9 leaves 4 voters, with a wrong ledger on node 9: refused"
+            refused(&with_diverged(9), PROMOTE_9),
+            "promoting node 9 leaves 4 voters, with a diverged ledger on node 9: refused"
         );
-        assert_eq!(refused(&with_odd(3), REMOVE_2), "removing node 2 leaves 2 voters, with a wrong ledger on node 3: refused");
+        assert_eq!(
+            refused(&with_diverged(3), REMOVE_2),
+            "removing node 2 leaves 2 voters, with a diverged ledger on node 3: refused"
+        );
         for change in [REMOVE_2, PROMOTE_9, MemberChange::Replace { old: 2, new: 9 }] {
-            with_odd(2).plan(change).unwrap();
+            with_diverged(2).plan(change).unwrap();
         }
     }
 
     #[test]
-    fn only_a_learner_takes_a_voters_place() {
+    fn replace_needs_a_voter_and_a_learner() {
         let facts = facts(3, &[1, 2, 3, 9]);
         let told = refused(&facts, MemberChange::Replace { old: 3, new: 2 });
         assert_eq!(
             told,
-            "replacing node 3 by node 2, which is a voter already, leaves 2 voters, quorum 2, of which 2 are reachable: refused"
+            "replacing node 3 with node 2, which is already a voter, \
+             leaves 2 voters, quorum 2, of which 2 are reachable: refused"
         );
         let mut two_learners = facts;
         two_learners.members.insert(8);
         let told = refused(&two_learners, MemberChange::Replace { old: 8, new: 9 });
-        assert_eq!(told, "replacing node 8 by node 9: node 8 has no vote to give up: refused");
+        assert_eq!(told, "replacing node 8 with node 9: node 8 is not a voter: refused");
     }
 
     #[test]
-    fn a_learner_that_is_behind_or_was_never_heard_is_not_promoted() {
+    fn lagging_or_unreachable_learner_is_not_promoted() {
         let mut facts = facts(3, &[1, 2, 3, 9]);
         facts.lag = [(9, limits::PROMOTE_LAG_ENTRIES_MAX + 1)].into();
-        assert_eq!(refused(&facts, PROMOTE_9), "node 9 lacks 1001 log entries, at most 1000 may be lacking");
+        assert_eq!(refused(&facts, PROMOTE_9), "node 9 is 1001 log entries behind; the limit is 1000");
         facts.lag = [(9, limits::PROMOTE_LAG_ENTRIES_MAX)].into();
         facts.plan(PROMOTE_9).unwrap();
         facts.lag.clear();
-        assert!(refused(&facts, PROMOTE_9).contains("lacks"));
+        assert!(refused(&facts, PROMOTE_9).contains("behind"));
         facts.lag = [(9, 0)].into();
         facts.heard.remove(&9);
         assert_eq!(refused(&facts, PROMOTE_9), "node 9 does not answer the leader");
     }
 
     #[test]
-    fn what_is_done_is_done_and_what_never_was_is_unknown() {
+    fn completed_change_is_a_no_op_and_unknown_node_is_an_error() {
         let facts = facts(3, &[1, 2, 3]);
         let is_done = |change| facts.plan(change).unwrap().is_done;
         assert!(is_done(MemberChange::Remove { node_id: 5 }), "it was removed");
@@ -359,13 +365,13 @@ mod tests {
     }
 
     #[test]
-    fn what_a_leader_left_half_done_is_finished_by_the_same_change_alone() {
+    fn unfinished_change_is_completed_only_by_the_same_change() {
         let mut facts = facts(3, &[1, 3, 9]);
         facts.voter_sets.push([1, 3, 9].into());
         let begun = facts.plan(MemberChange::Replace { old: 2, new: 9 }).unwrap();
         assert!(begun.is_begun && !begun.is_done);
         let other = refused(&facts, MemberChange::Remove { node_id: 3 });
-        assert!(other.contains("from voters 1, 2, 3 to voters 1, 3, 9, left half done"), "{other}");
-        facts.plan(PROMOTE_9).expect("its end is the same");
+        assert!(other.contains("from voters 1, 2, 3 to voters 1, 3, 9, left unfinished"), "{other}");
+        facts.plan(PROMOTE_9).expect("it leads to the same voters");
     }
 }

@@ -1,8 +1,10 @@
-//! The glue over openraft: everything between "here are commands" and "they are applied on a majority".
+//! Consensus layer: replicates commands with openraft and returns their results once a quorum has
+//! committed them.
 //!
-//! Generic over openraft's async runtime, over [`LogStore`](crate::storage::LogStore) and
-//! [`LedgerStore`](crate::storage::LedgerStore), and over [`PeerLink`], so that the same code runs under a seeded simulation.
-//! Callers see [`Node`] and the plain values of [`api`]; no openraft type leaves this module, except the runtimes.
+//! The code is generic over openraft's async runtime, [`LogStore`](crate::storage::LogStore),
+//! [`LedgerStore`](crate::storage::LedgerStore) and [`PeerLink`], so that it also runs in the
+//! seeded simulation. Callers see [`Node`] and the plain values of [`api`]. No openraft type leaves
+//! this module, except the runtimes.
 
 pub mod admission;
 pub mod api;
@@ -23,7 +25,7 @@ pub use members::{MemberChange, MemberError, MemberPlan, Quorum};
 pub use metrics::Metrics;
 pub use node::{Node, StatusChanges};
 pub use openraft::AsyncRuntime;
-/// The runtime of production; simulation brings `openraft_rt_sim::SimRuntime`.
+/// The production runtime. The simulation uses `openraft_rt_sim::SimRuntime`.
 pub use openraft_rt_tokio::TokioRuntime;
 pub use peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 pub use proposer::priority_queue::StreamOrder;

@@ -1,5 +1,7 @@
-//! How consensus talks to another node, in the messages of `stampede.raft.v1`. `transport` brings gRPC, the simulation a
-//! network that drops and delays.
+//! Interface for RPCs to other nodes, using the messages of `stampede.raft.v1`.
+//!
+//! `transport` implements it with gRPC, and the simulation with a network that drops and delays
+//! messages.
 
 use std::future::Future;
 use std::time::Duration;
@@ -14,42 +16,42 @@ use crate::storage::{StorageError, Vote};
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
-    /// No connection: nothing was sent.
+    /// There is no connection, so nothing was sent.
     #[error("unreachable: {0}")]
     Unreachable(String),
-    /// It may have arrived.
-    #[error("no answer: {0}")]
+    /// The request may have arrived.
+    #[error("no response: {0}")]
     NoAnswer(String),
-    /// The peer answered that it will not (another cluster, a message it cannot read, no quorum to confirm a read): nothing
-    /// happened.
+    /// The peer rejected the request, which had no effect: for example it belongs to another
+    /// cluster, cannot decode the message, or has no quorum to confirm a read.
     #[error("refused: {0}")]
     Refused(String),
 }
 
-/// Why a snapshot has no answer.
+/// Failure to send a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotSendError {
     #[error(transparent)]
     Link(#[from] LinkError),
-    /// It is this node's own, and cannot be read.
+    /// This node could not read its own snapshot.
     #[error(transparent)]
     Unread(#[from] StorageError),
 }
 
-/// Makes links. One link per peer, connected lazily, kept for the life of the node.
+/// Factory for links. Each peer has one link, which connects lazily and is reused.
 pub trait Peers: Send + Sync + 'static {
     type Link: PeerLink;
 
     fn link(&self, node_id: u64, peer_address: &str) -> Self::Link;
 }
 
-/// To one peer. Cheap to clone: clones share the connection.
+/// RPC client for one peer. Cheap to clone: clones share the connection.
 pub trait PeerLink: Clone + Send + Sync + 'static {
-    /// A snapshot as the ledger store hands it out.
+    /// The ledger store's snapshot type.
     type Snapshot: Send + 'static;
 
-    /// Answers come in the order of the requests; the stream ends at the first error. `answer_within` bounds the wait for
-    /// each answer while one is due.
+    /// Opens a pipelined AppendEntries stream. Responses are in request order, and the stream ends
+    /// at the first error. `answer_within` is the timeout for each outstanding response.
     fn append(
         &self,
         requests: BoxStream<'static, AppendRequest>,
@@ -60,7 +62,7 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
 
     fn pre_vote(&self, request: VoteRequest, within: Duration) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
 
-    /// The snapshot says itself what it is: whoever sends it needs no more than the leader's vote.
+    /// Sends a snapshot. It carries its own metadata, so only the leader's vote is added.
     fn install_snapshot(
         &self,
         vote: Vote,

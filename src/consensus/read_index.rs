@@ -1,7 +1,8 @@
-//! Linearizable reads on any node: the leader confirms with a quorum that it leads (ReadIndex, no lease) and names a log index;
-//! the reader waits until it has applied that far.
+//! Linearizable reads on any node, using ReadIndex rather than leases.
 //!
-//! Reads that wait at the same time share one round: a round answers exactly those that were there before it began.
+//! The leader confirms its leadership with a quorum and returns a log index, and the reading node
+//! waits until it has applied that index. Concurrent reads share one round, which serves only the
+//! reads that arrived before it began.
 
 use std::sync::Arc;
 
@@ -26,19 +27,19 @@ use crate::planted::Bug;
 use crate::proto::raft::{ReadIndexRequest, read_index_response};
 use crate::storage::LedgerStore;
 
-/// What a round found: the index to wait for, or why there is none.
+/// The result of a round: the index to wait for.
 type Round = Result<u64, RoundError>;
 
 #[derive(Debug, Clone)]
 pub(super) enum RoundError {
-    /// Another node leads, or none does.
+    /// Another node is the leader, or there is none.
     NotLeader,
-    /// No quorum, or the leader cannot be reached.
+    /// There is no quorum, or the leader is unreachable.
     Failed(RetryReason),
     Stopped(String),
 }
 
-/// Those who wait for the next round.
+/// The reads that wait for the next round.
 #[derive(Default)]
 struct Rounds {
     waiting: Vec<oneshot::Sender<Round>>,
@@ -50,24 +51,24 @@ pub(super) struct Reads<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     links: Arc<Links<P>>,
     metrics: Arc<Metrics>,
     applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
-    /// Of this node as leader.
+    /// Rounds that this node runs as the leader.
     here: Mutex<Rounds>,
-    /// Asked of the leader.
+    /// Rounds that this node requests from the leader.
     there: Mutex<Rounds>,
-    /// For those who wait to have caught up.
-    room: Arc<Semaphore>,
-    /// This node is cut off.
-    turned_away: Notify,
+    /// Limits the number of waiting reads.
+    permits: Arc<Semaphore>,
+    /// Aborts all waiting reads, for example when this node is isolated.
+    aborted: Notify,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
-    /// `room`: of `limits::READS_WAITING_MAX` places.
+    /// `permits` must start with `limits::READS_WAITING_MAX` permits.
     pub(super) fn new(
         raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
         links: Arc<Links<P>>,
         metrics: Arc<Metrics>,
         applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
-        room: Arc<Semaphore>,
+        permits: Arc<Semaphore>,
     ) -> Arc<Self> {
         Arc::new(Self {
             raft,
@@ -76,8 +77,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
             applied_end,
             here: Mutex::default(),
             there: Mutex::default(),
-            room,
-            turned_away: Notify::new(),
+            permits,
+            aborted: Notify::new(),
         })
     }
 
@@ -85,12 +86,12 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         Leadership::new(self.raft.server_metrics())
     }
 
-    /// Returns when everything that was answered before the call is applied here.
+    /// Waits until every write that was acknowledged before this call is applied here.
     pub(super) async fn catch_up(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), ReadError> {
-        // Without a leader all of them wait for their deadlines.
-        let _place = self.room.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
-        let turned_away = self.turned_away.notified();
-        match TypeConfig::<RT>::select2(self.applied_what_was_answered(deadline), turned_away).await {
+        // Shed reads over the limit: without a leader, they would all wait until their deadlines.
+        let _permit = self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
+        let aborted = self.aborted.notified();
+        match TypeConfig::<RT>::select2(self.applied_what_was_answered(deadline), aborted).await {
             Select2::First(caught_up) => caught_up,
             Select2::Second(()) => Err(self.retry(RetryReason::NoLeader)),
         }
@@ -107,15 +108,15 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
     }
 
     pub(super) fn is_waited_for(&self) -> bool {
-        self.room.available_permits() < limits::READS_WAITING_MAX
+        self.permits.available_permits() < limits::READS_WAITING_MAX
     }
 
-    /// Whoever waits for a leader's word, or for what it has sent, is told that there is none.
-    pub(super) fn turn_away(&self) {
-        self.turned_away.notify_waiters();
+    /// Fails every read that waits for a read index or for entries, with `NoLeader`.
+    pub(super) fn abort_waiters(&self) {
+        self.aborted.notify_waiters();
     }
 
-    /// Returns when the entry at `index` is applied. False: consensus has stopped.
+    /// Waits until the entry at `index` is applied. Returns false if Raft has stopped.
     pub(super) async fn applied(&self, index: u64) -> bool {
         self.applied_end.clone().wait_until_ge(&(index + 1)).await.is_ok()
     }
@@ -140,7 +141,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
                 Err(RoundError::Failed(reason)) => failure = reason,
             }
             let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
-            // Whether there is another leader or it is just time: it is looked up again.
+            // Retry when the leader changes or after the pause, whichever comes first.
             if let Ok(false) = TypeConfig::<RT>::timeout_at(until, self.leadership().other_than(leader)).await {
                 return Err(ReadError::Stopped("consensus has stopped".into()));
             }
@@ -148,7 +149,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         Err(self.retry(failure))
     }
 
-    /// For a peer: only if this node leads.
+    /// Returns the read index for a peer, if this node is the leader.
     pub(super) async fn index_here(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
         if self.leadership().my_term().is_none() {
             return Err(RoundError::NotLeader);
@@ -215,7 +216,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.to(leader, &member);
         let asked = link.read_index(ReadIndexRequest {}, limits::READ_INDEX_WITHIN);
-        // A leader that is paused does not answer; the election that replaces it ends the wait.
+        // A paused leader does not respond, so the election that replaces it ends the wait.
         let response = match TypeConfig::<RT>::select2(asked, leadership.lost(leader, term)).await {
             Select2::First(response) => response,
             Select2::Second(()) => return Err(RoundError::NotLeader),
@@ -235,7 +236,7 @@ fn lock(rounds: &Mutex<Rounds>) -> MutexGuard<'_, Rounds> {
     rounds.lock()
 }
 
-/// Whoever waits now; none left: the next one starts the rounds anew.
+/// Takes the waiting reads for a round. If none is left, the next read starts a new task.
 fn next_round(rounds: &Mutex<Rounds>) -> Option<Vec<oneshot::Sender<Round>>> {
     let mut rounds = lock(rounds);
     rounds.waiting.retain(|waiting| !waiting.is_closed());
@@ -245,7 +246,7 @@ fn next_round(rounds: &Mutex<Rounds>) -> Option<Vec<oneshot::Sender<Round>>> {
 
 fn answer(waiting: Vec<oneshot::Sender<Round>>, round: &Round) {
     for waiting in waiting {
-        // It may have run into its deadline.
+        // The read may have timed out.
         let _ = waiting.send(round.clone());
     }
 }

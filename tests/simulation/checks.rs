@@ -1,7 +1,8 @@
-//! What must hold at every moment, on every replica: looked at after each applied entry and at short intervals.
+//! Invariants that must always hold on every replica, checked after each applied entry and at short
+//! intervals.
 //!
-//! Replicas are compared by contents: the entry and the ledger's digest at the same index, never by the index alone. What the
-//! clients were told is the oracle's (`oracle.rs`).
+//! Replicas are compared by content (the entry and the ledger digest at the same index), never by
+//! index alone. `oracle.rs` checks the responses that clients received.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -13,10 +14,11 @@ use stampede::storage::{CommittedEntry, EntryBody, LogPosition, StateDigest};
 
 use crate::world::{World, unix_ms};
 
-/// Applied entries between two looks at a whole ledger; more often would cost more than the run itself.
+/// Applied entries between two checks of a whole ledger. More frequent checks would cost more than
+/// the run itself.
 const APPLIED_PER_FULL_CHECK: u64 = 16;
 
-/// What the first replica that applied an index made of it; every other one must make the same.
+/// The result on the first replica that applied an index. All others must match it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Applied {
     term: u64,
@@ -28,11 +30,11 @@ struct Applied {
 struct State {
     applied: BTreeMap<u64, Applied>,
     leaders: BTreeMap<u64, u64>,
-    /// By node and life.
+    /// Last status, by node and incarnation.
     previous: BTreeMap<(u64, u64), NodeStatus>,
-    /// By node, over all its lives: what is durable when it is told never goes back.
+    /// Snapshot index by node, across restarts: it is durable when reported, so it never goes back.
     snapshots: BTreeMap<u64, u64>,
-    /// The same: term, and for whom the node voted in it.
+    /// Term and vote by node, likewise across restarts.
     votes: BTreeMap<u64, (u64, Option<u64>)>,
     applies: u64,
 }
@@ -54,7 +56,7 @@ impl Checks {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("one thread: nobody panicked while holding it")
+        self.state.lock().expect("the lock is not poisoned")
     }
 
     /// A replica has applied `entry`, and its ledger's digest is `digest` after it.
@@ -69,7 +71,8 @@ impl Checks {
             && batch.proposed_at.0 > unix_ms()
         {
             let ahead_ms = batch.proposed_at.0 - unix_ms();
-            self.world.violate("TimeAhead", format!("the stamp of index {index} is {ahead_ms} ms ahead: orders expire early"));
+            self.world
+                .violate("TimeAhead", format!("the timestamp of index {index} is {ahead_ms} ms ahead: orders expire early"));
         }
         let mut state = self.lock();
         let first = state.applied.entry(index).or_insert_with(|| seen.clone()).clone();
@@ -83,7 +86,8 @@ impl Checks {
         }
     }
 
-    /// An entry changed these records. Those that it made anew are left out: it may move them further at once.
+    /// Checks the state transitions of the records that an entry changed. New records are skipped,
+    /// because the same entry may advance them further.
     pub fn moved(&self, node_id: u64, edits: &[Edit]) {
         for edit in edits {
             let judged = match (&edit.before, &edit.after) {
@@ -110,17 +114,19 @@ impl Checks {
         }
     }
 
-    /// A replica took over a whole ledger.
+    /// Checks a snapshot that a replica installed.
     pub fn installed(&self, node_id: u64, index: u64, digest: StateDigest) {
         let known = self.lock().applied.get(&index).cloned();
         match known {
             Some(applied) if applied.digest == digest => {}
             Some(_) => self.world.violate("ReplicasDiffer", format!("n{node_id} installed another state of index {index}")),
-            None => self.world.violate("PhantomSnapshot", format!("n{node_id} installed index {index}, which nobody applied")),
+            None => {
+                self.world.violate("PhantomSnapshot", format!("n{node_id} installed index {index}, which no replica applied"))
+            }
         }
     }
 
-    /// The domain's invariants over a replica's whole ledger, now and then.
+    /// Periodically checks the domain invariants over a replica's whole ledger.
     pub fn ledger_now_and_then(&self, node_id: u64, ledger: &MemoryLedger) {
         let is_due = {
             let mut state = self.lock();
@@ -138,7 +144,7 @@ impl Checks {
         }
     }
 
-    /// A sample of what a node says of itself in its present life.
+    /// Checks one status sample of a node in its current incarnation.
     pub fn status(&self, life: u64, status: &NodeStatus) {
         let node_id = status.node_id;
         let mut found = Vec::new();
@@ -153,10 +159,10 @@ impl Checks {
             found.push(("NodeStopped", format!("n{node_id} stopped by itself: {fatal}")));
         }
         for member in status.members.iter().filter(|member| member.ledger_differs.is_some()) {
-            found.push(("SoundLedgerTakenOut", format!("n{node_id} says that the ledger of n{} differs", member.node_id)));
+            found.push(("FalseDivergence", format!("n{node_id} says that the ledger of n{} differs", member.node_id)));
         }
         if status.ledgers_disagree {
-            found.push(("SoundLedgerTakenOut", format!("n{node_id} says that ledgers disagree")));
+            found.push(("FalseDivergence", format!("n{node_id} says that ledgers disagree")));
         }
         let [purged, snapshot, applied, committed] =
             [status.purged, status.snapshot, status.applied, status.committed].map(index);
@@ -185,8 +191,8 @@ impl Checks {
     }
 }
 
-/// Within one life nothing goes back. Over a crash, all of this may: what was not synced is lost, and was promised to nobody. Of
-/// term and vote see [`vote_went_back`].
+/// Checks that no position goes back within one incarnation. Across a crash they may: unsynced
+/// state is lost, and was never acknowledged. For term and vote, see [`vote_went_back`].
 fn went_back(before: &NodeStatus, now: &NodeStatus) -> Vec<(&'static str, String)> {
     let mut found = Vec::new();
     for (what, earlier, later) in [
@@ -201,12 +207,13 @@ fn went_back(before: &NodeStatus, now: &NodeStatus) -> Vec<(&'static str, String
     found
 }
 
-/// Over all lives of a node: a vote that was told is on its disk.
+/// Checks term and vote across restarts: a reported vote is durable.
 fn vote_went_back((term, voted_for): (u64, Option<u64>), now: &NodeStatus) -> Option<(&'static str, String)> {
     if now.term < term {
         return Some(("WentBack", format!("n{}: term from {term} to {}", now.node_id, now.term)));
     }
-    // A candidate that lost takes the winner of its term for the one it follows; openraft keeps both in one vote.
+    // A candidate that lost records the winner of its term as its vote; openraft keeps both in one
+    // value.
     let follows_the_winner = now.leader.is_some() && now.leader == now.voted_for;
     if now.term == term && voted_for.is_some() && voted_for != now.voted_for && !follows_the_winner {
         let detail = format!("n{} voted for {voted_for:?} and {:?} in term {term}", now.node_id, now.voted_for);
@@ -262,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_that_a_crash_took_back_is_seen() {
+    fn vote_lost_in_a_crash_is_detected() {
         assert_eq!(found(&status(5, 1, None), &status(4, 2, Some(2))), ["WentBack"]);
         assert_eq!(found(&status(5, 1, None), &status(5, 3, None)), ["VoteChanged"]);
         assert!(found(&status(5, 1, None), &status(5, 3, Some(3))).is_empty(), "it lost, and follows");

@@ -1,5 +1,7 @@
-//! Three nodes, their disks, and what can be done to them. A crash cuts the node off, kills its disk's handles, stops its
-//! tasks, and keeps what was durable; a restart builds a new node from that.
+//! The simulated cluster: three nodes, their disks, and the faults that can be injected.
+//!
+//! A crash disconnects the node, invalidates its disk handles, stops its tasks and keeps only
+//! durable state. A restart builds a new node from that state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -20,9 +22,9 @@ use crate::world::{World, sleep, trace, unix_ms};
 
 pub type SimNode = Node<SimRuntime, SimLog, SimLedger, SimPeers>;
 
-/// Of the cluster that `initialize` makes.
+/// The initial members.
 pub const NODES: [u64; 3] = [1, 2, 3];
-/// It belongs to no cluster until it is admitted to one; the id that the log mints first.
+/// A spare node that can join later. Its id is the first that the log assigns.
 pub const SPARE: u64 = 4;
 
 /// The product's defaults; leases and timeouts are what the faults must get past.
@@ -38,7 +40,7 @@ struct Machine {
     power: Power,
     /// Added to the one virtual clock, milliseconds.
     clock_offset_ms: Arc<AtomicI64>,
-    /// It has less room than its floor; whoever runs the node tells it.
+    /// Free space is below the floor. Kept here so that it survives a restart of the node.
     disk_low: bool,
 }
 
@@ -56,7 +58,7 @@ pub struct Cluster {
     pub network: Network,
     pub checks: Checks,
     machines: Arc<Mutex<BTreeMap<u64, Machine>>>,
-    /// Those that may have power.
+    /// The nodes that may be started.
     members: Arc<Mutex<BTreeSet<u64>>>,
 }
 
@@ -78,22 +80,22 @@ impl Cluster {
 
     /// The nodes that are, or are about to be, members.
     pub fn members(&self) -> Vec<u64> {
-        self.members.lock().expect("one thread: nobody panicked while holding it").iter().copied().collect()
+        self.members.lock().expect("the lock is not poisoned").iter().copied().collect()
     }
 
     /// A node was admitted: it may be switched on.
     pub fn join(&self, node_id: u64) {
-        self.members.lock().expect("one thread: nobody panicked while holding it").insert(node_id);
+        self.members.lock().expect("the lock is not poisoned").insert(node_id);
     }
 
     /// A node was removed, and knows it: it goes, and never comes back.
     pub fn retire(&self, node_id: u64) {
-        self.members.lock().expect("one thread: nobody panicked while holding it").remove(&node_id);
+        self.members.lock().expect("the lock is not poisoned").remove(&node_id);
         self.crash(node_id);
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Machine>> {
-        self.machines.lock().expect("one thread: nobody panicked while holding it")
+        self.machines.lock().expect("the lock is not poisoned")
     }
 
     fn settings(&self, node_id: u64) -> NodeSettings {
@@ -132,7 +134,8 @@ impl Cluster {
             None => Node::start(settings, log, ledger, peers, clock).await,
         };
         if self.network.life(node_id) != life {
-            // Its power went meanwhile: whatever came up has neither disk nor network, and its machine may be starting again.
+            // The node crashed while starting: this instance has no disk or network, and the
+            // machine may already be restarting.
             if let Ok(node) = started {
                 node.shutdown().await;
             }
@@ -168,7 +171,7 @@ impl Cluster {
         }
     }
 
-    /// The power of a node goes, also while it starts.
+    /// Cuts a node's power, even while it is starting.
     pub fn crash(&self, node_id: u64) {
         let mut machines = self.lock();
         let machine = machines.get_mut(&node_id).expect("a machine of this cluster");
@@ -194,7 +197,7 @@ impl Cluster {
         }
     }
 
-    /// A running node and its life.
+    /// A running node and its incarnation number.
     pub fn node(&self, node_id: u64) -> Option<(SimNode, u64)> {
         match &self.lock().get(&node_id)?.power {
             Power::On { node, life } => Some((node.clone(), *life)),
@@ -202,7 +205,7 @@ impl Cluster {
         }
     }
 
-    /// The node has not died since.
+    /// Whether this incarnation of the node is still running.
     pub fn lives(&self, node_id: u64, life: u64) -> bool {
         self.node(node_id).is_some_and(|(_, now)| now == life)
     }
@@ -235,7 +238,7 @@ impl Cluster {
         self.lock()[&node_id].clock_offset_ms.store(offset_ms, Ordering::Relaxed);
     }
 
-    /// From now on the node's disk has less room than its floor, or has enough.
+    /// Sets whether the node's free disk space is below its floor.
     pub fn set_disk_low(&self, node_id: u64, is_low: bool) {
         trace!(self.world, "n{node_id} disk {}", if is_low { "is low" } else { "has room" });
         self.lock().get_mut(&node_id).expect("a machine of this cluster").disk_low = is_low;
@@ -254,7 +257,8 @@ impl Cluster {
         self.network.heal(directions);
     }
 
-    /// All faults end: links stand, messages and syncs are quick, disks have room, every machine is on.
+    /// Ends all faults: links work, messages and syncs are fast, disks have space and all nodes
+    /// run.
     pub async fn heal_all(&self) {
         trace!(self.world, "heal all");
         self.network.heal_all();
@@ -270,7 +274,7 @@ impl Cluster {
         }
     }
 
-    /// Looks at every running node, again and again, for as long as the run lasts.
+    /// Samples and checks every running node's status until the run ends.
     pub async fn sample(self) {
         while !self.world.is_violated() {
             for (_, node, life) in self.running() {

@@ -1,7 +1,8 @@
-//! A log on a simulated disk: what was written and not synced is lost in a crash, or kept in part, a prefix of it.
+//! A log on a simulated disk. A crash loses the unsynced writes, or keeps only a prefix of them.
 //!
-//! The disk outlives the node; a [`SimLog`] is one incarnation's handle on it. The handle of a dead incarnation does nothing
-//! any more: its writes vanish and its callbacks are dropped uncalled, as those of a killed process are.
+//! The disk outlives the node; a [`SimLog`] is one incarnation's handle to it. The handle of a dead
+//! incarnation is inert: its writes vanish and its callbacks are dropped uncalled, as in a killed
+//! process.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -27,11 +28,11 @@ const READ: (u64, u64) = (20, 2_000);
 /// Synced records that a disk that lies may forget in a crash.
 const FORGOTTEN_RECORDS_MAX: usize = 20;
 
-/// What the platter holds.
+/// The durable state of the disk.
 #[derive(Debug, Clone, Default)]
 struct Durable {
     vote: Option<Vote>,
-    /// The vote before; for a disk that lies, and bug 6.
+    /// The previous vote, for a disk that lies and for planted bug 6.
     vote_before: Option<Vote>,
     committed: Option<LogPosition>,
     purged: Option<LogPosition>,
@@ -56,7 +57,8 @@ impl Durable {
         }
     }
 
-    /// The newest records, the last vote, and that anything of it was committed: a state that the disk once had.
+    /// Reverts to an earlier state: drops the newest records, the last vote and their commit
+    /// position.
     fn forget(&mut self, records: usize) {
         (0..records).for_each(|_| drop(self.records.pop_last()));
         self.vote = self.vote_before;
@@ -104,16 +106,16 @@ impl SimLog {
     }
 
     fn lock(&self) -> MutexGuard<'_, Disk> {
-        self.disk.lock().expect("one thread: nobody panicked while holding it")
+        self.disk.lock().expect("the lock is not poisoned")
     }
 
     fn faults(&self) -> DiskFaults {
-        self.faults.lock().expect("one thread: nobody panicked while holding it").clone()
+        self.faults.lock().expect("the lock is not poisoned").clone()
     }
 
     /// From now on the disk behaves like this.
     pub fn set_faults(&self, faults: DiskFaults) {
-        *self.faults.lock().expect("one thread: nobody panicked while holding it") = faults;
+        *self.faults.lock().expect("the lock is not poisoned") = faults;
     }
 
     /// The power goes. Every handle so far is dead; the one returned is the next incarnation's.
@@ -142,17 +144,17 @@ impl SimLog {
         }
         let mut disk = self.lock();
         writes.into_iter().for_each(|write| disk.durable.write(write));
-        // Bug 6: the vote is in memory alone.
+        // The vote was only in memory.
         if Bug::SkipVoteFsync.is_active() {
             disk.durable.vote = disk.durable.vote_before;
         }
-        // Bug 5: the same as a disk that lies.
+        // Skipping the sync has the same effect as a disk that lies.
         if self.faults().lies || Bug::SkipLogFsync.is_active() {
             let forgotten = self.world.draw(Dice::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
             disk.durable.forget(forgotten);
         }
         drop(disk);
-        // Outside the lock: dropping them wakes whoever waits for them.
+        // Drop them outside the lock, because that wakes the waiting tasks.
         drop(dropped_callbacks);
         Self { incarnation, ..self.clone() }
     }
@@ -278,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_loses_what_was_not_synced_and_its_callback() {
+    fn crash_loses_unsynced_writes_and_their_callbacks() {
         SimRuntime::with_seed(0).block_on(async {
             let (log, synced) = (log(&World::new(1, false), 0), Arc::default());
             append(&log, 1, &synced);
@@ -294,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn what_survives_a_torn_crash_is_a_prefix() {
+    fn torn_crash_keeps_a_prefix() {
         SimRuntime::with_seed(0).block_on(async {
             let world = World::new(1, false);
             let mut kept = std::collections::BTreeSet::new();

@@ -1,4 +1,4 @@
-//! Replicas that hold something else than the others, and were not told: who serves, who leads, and what goes on meanwhile.
+//! Scenarios with silently diverged replicas: detection, leadership and continued service.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others
 use crate::swarm::Swarm;
 use crate::world::{elapsed, sleep};
 
-/// A round begins, and ends.
+/// Time for one round of digest comparison to start and finish.
 const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::DIGEST_WITHIN);
 
 /// A command through the log, and a read.
@@ -32,47 +32,49 @@ async fn is_out(cluster: &Cluster, node_id: u64) -> bool {
     matches!(told, (Err(SubmitError::Retry { reason: DIFFERS, .. }), Err(ReadError::Retry { reason: DIFFERS, .. })))
 }
 
-/// Who differs, as each running node has found, and whether it says that nobody knows.
+/// For each running node: the members that it reports as diverged, and whether it reports that no
+/// majority agrees.
 fn found(cluster: &Cluster) -> Vec<(Vec<u64>, bool)> {
-    let odd = |status: &stampede::consensus::NodeStatus| {
+    let diverged = |status: &stampede::consensus::NodeStatus| {
         let differs = status.members.iter().filter(|member| member.ledger_differs.is_some());
         (differs.map(|member| member.node_id).collect(), status.ledgers_disagree)
     };
-    cluster.statuses().iter().map(odd).collect()
+    cluster.statuses().iter().map(diverged).collect()
 }
 
 fn nothing(_: &mut Swarm) {}
 
 #[test]
-fn a_leader_whose_ledger_differs_hands_over_and_is_still_good_for_a_majority() {
+fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
     for seed in 0..SEEDS {
-        play(seed, nothing, |cluster, _shop| async move {
-            let (odd, _) = leader_and_term(&cluster);
-            cluster.ledger(odd).change("something");
+        play(seed, nothing, |cluster, _workload| async move {
+            let (diverged, _) = leader_and_term(&cluster);
+            cluster.ledger(diverged).change("something");
             sleep(NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
-            assert_eq!(found(&cluster), vec![(vec![odd], false); 3], "seed {seed}");
+            assert_eq!(found(&cluster), vec![(vec![diverged], false); 3], "seed {seed}");
             let (leader, _) = leader_and_term(&cluster);
-            assert_ne!(leader, odd, "seed {seed}");
-            assert!(is_out(&cluster, odd).await, "seed {seed}");
-            for node_id in others(odd) {
+            assert_ne!(leader, diverged, "seed {seed}");
+            assert!(is_out(&cluster, diverged).await, "seed {seed}");
+            for node_id in others(diverged) {
                 assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
             }
-            // The last good one needs its vote and its log, which may be the longer one.
+            // The last healthy node needs the diverged node's vote and its log, which may be
+            // longer.
             cluster.crash(leader);
-            let last = others(odd).into_iter().find(|node_id| *node_id != leader).expect("three nodes");
+            let last = others(diverged).into_iter().find(|node_id| *node_id != leader).expect("three nodes");
             let begun = elapsed();
             while !serves(&cluster, last).await {
                 assert!(elapsed() < begun + 3 * NEW_LEADER_WITHIN, "seed {seed}: two of three are there");
                 sleep(limits::DISK_LOOK_INTERVAL).await;
             }
-            assert!(is_out(&cluster, odd).await, "seed {seed}");
+            assert!(is_out(&cluster, diverged).await, "seed {seed}");
         });
     }
 }
 
 #[test]
-fn where_no_majority_holds_the_same_all_go_on_and_all_say_so() {
-    play(1, nothing, |cluster, _shop| async move {
+fn without_an_agreeing_majority_all_nodes_serve_and_report_it() {
+    play(1, nothing, |cluster, _workload| async move {
         cluster.ledger(NODES[0]).change("something");
         cluster.ledger(NODES[1]).change("something else");
         sleep(NOTICED_WITHIN).await;

@@ -1,5 +1,7 @@
-//! A ledger on a simulated disk, with the promises of the RocksDB one and no more: each apply is atomic and not synced, so
-//! that a crash takes the ledger back to some earlier apply, but never before its newest snapshot.
+//! A ledger on a simulated disk, with exactly the guarantees of the RocksDB one.
+//!
+//! Each apply is atomic but not synced, so a crash reverts the ledger to an earlier apply, though
+//! never to before its newest snapshot.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -40,13 +42,13 @@ impl SimSnapshot {
 struct State {
     incarnation: u64,
     now: SimSnapshot,
-    /// What a crash cannot take back.
+    /// The state that survives any crash.
     flushed: SimSnapshot,
-    /// Applies since then, oldest first: changes, and what the ledger knew of itself after them.
+    /// Applies since then, oldest first.
     unflushed: Vec<Applied>,
     snapshot: Option<SimSnapshot>,
     recent: VecDeque<(u64, StateDigest)>,
-    /// It differs on purpose: nothing is to be found.
+    /// A test changed this ledger on purpose, so its divergence is not a violation.
     is_changed: bool,
 }
 
@@ -54,7 +56,7 @@ struct State {
 struct Applied {
     changes: Vec<Change>,
     audit: Vec<Arc<[u8]>>,
-    /// Afterwards.
+    /// The metadata after the apply.
     meta: LedgerMeta,
 }
 
@@ -77,7 +79,7 @@ fn dead(operation: &'static str) -> StorageError {
     StorageError::Io { operation, cause: "the node was killed".into() }
 }
 
-/// The digest of what is in `ledger`, counted anew.
+/// Recomputes the digest from the contents of `ledger`.
 fn count_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
     for change in MemoryLedger::clone(&ledger.records).into_changes() {
@@ -107,7 +109,7 @@ impl SimLedger {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("one thread: nobody panicked while holding it")
+        self.state.lock().expect("the lock is not poisoned")
     }
 
     /// The state, if this handle's node is not dead.
@@ -117,11 +119,11 @@ impl SimLedger {
     }
 
     fn faults(&self) -> DiskFaults {
-        self.faults.lock().expect("one thread: nobody panicked while holding it").clone()
+        self.faults.lock().expect("the lock is not poisoned").clone()
     }
 
     pub fn set_faults(&self, faults: DiskFaults) {
-        *self.faults.lock().expect("one thread: nobody panicked while holding it") = faults;
+        *self.faults.lock().expect("the lock is not poisoned") = faults;
     }
 
     /// The power goes. Every handle so far is dead; the one returned is the next incarnation's.
@@ -153,7 +155,7 @@ impl SimLedger {
         Self { incarnation: state.incarnation, ..self.clone() }
     }
 
-    /// There is a record more from now on, and nobody is told.
+    /// Makes the ledger diverge silently, as if it had one more record.
     pub fn change(&self, record: &str) {
         let mut state = self.lock();
         state.now.meta.digest.add(record.as_bytes(), b"");
@@ -167,14 +169,14 @@ impl SimLedger {
         MemoryLedger::clone(&self.lock().now.records)
     }
 
-    /// The digest that was kept as the ledger changed is that of its records.
+    /// Checks that the incrementally updated digest matches the records.
     pub fn verify_digest(&self) -> Result<(), String> {
         let now = self.lock().now.clone();
         let counted = count_digest(&now).map_err(|error| error.to_string())?;
         if counted == now.meta.digest { Ok(()) } else { Err(format!("kept {}, counted {counted}", now.meta.digest)) }
     }
 
-    /// The rules make this ledger of the commands in its own audit record, and record the same.
+    /// Checks that replaying the audit trail reproduces this ledger and the same audit records.
     pub fn verify_audit(&self) -> Result<(), String> {
         let now = self.lock().now.clone();
         let mut replay = Replay::default();
@@ -185,7 +187,7 @@ impl SimLedger {
         Err(format!("the record replays to {:?}, the ledger is at {:?}", replay.meta(), now.meta))
     }
 
-    /// Now and then a write takes its time.
+    /// Occasionally stalls an operation.
     async fn dawdle(&self) {
         let faults = self.faults();
         if self.world.chance(Dice::Disk, faults.stall_chance) {
@@ -397,8 +399,8 @@ mod twins {
         ledger.records = Arc::new(records);
     }
 
-    /// Bug 3: a restart forgets the payments. Bug 10: the applied position is written with the next apply; `before` is what
-    /// the ledger knew of itself one apply earlier. Bug 15: what the disk turned over meanwhile is taken for what was written.
+    /// Bug 3: a restart forgets the payments. Bug 10: the applied position is written with the next
+    /// apply; `before` is the metadata one apply earlier. Bug 15: bit flips go undetected.
     pub(super) fn on_restart(survivor: &mut SimSnapshot, before: LedgerMeta) {
         if Bug::ForgetPaymentsOnRestart.is_active() {
             altered(survivor, |change| (!matches!(change, Change::Payment(_))).then_some(change));
@@ -414,7 +416,7 @@ mod twins {
         }
     }
 
-    /// Bug 2: what was installed starts to count its serials anew.
+    /// Bug 2: an installed snapshot resets the serial counters.
     pub(super) fn installed(mut snapshot: SimSnapshot) -> SimSnapshot {
         if Bug::SnapshotOmitsSerialCounter.is_active() {
             altered(&mut snapshot, |change| match change {

@@ -1,4 +1,4 @@
-//! Disks without room, in a cluster that is otherwise well: who takes new orders, who leads, and what goes on meanwhile.
+//! Low-disk scenarios in an otherwise healthy cluster: order admission, leadership and payments.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others
 use crate::swarm::Swarm;
 use crate::world::{elapsed, sleep};
 
-/// A disk's state has reached the leader, and its word all others: an answer to a heartbeat, a look, a heartbeat.
+/// Time for a disk's state to reach the leader and its decision to reach all nodes: a heartbeat
+/// response, a check and a heartbeat.
 const NOTICED_WITHIN: Duration = limits::DISK_LOOK_INTERVAL.saturating_mul(3);
 
 fn order(id: u32) -> OrderId {
@@ -31,7 +32,7 @@ fn pay(id: u32) -> Command {
     Command::RecordPayment { payment, order: order(id), amount: Rupiah::payment(10_000).unwrap() }
 }
 
-/// What became of the last of `commands`, or why nothing did.
+/// The outcome of the last of `commands`, or the reason why they were rejected.
 async fn submit(cluster: &Cluster, node_id: u64, commands: Vec<Command>) -> Result<Outcome, RetryReason> {
     let (node, _) = cluster.node(node_id).expect("it runs");
     match node.submit(commands, A_WHILE).await {
@@ -54,10 +55,10 @@ async fn takes_money(cluster: &Cluster, node_id: u64, commands: Vec<Command>) ->
 fn nothing(_: &mut Swarm) {}
 
 #[test]
-fn while_most_disks_are_low_every_node_refuses_new_orders_and_takes_money() {
+fn majority_of_low_disks_rejects_new_orders_but_accepts_payments() {
     for seed in 0..SEEDS {
-        play(seed, nothing, |cluster, shop| async move {
-            shop.open().await;
+        play(seed, nothing, |cluster, workload| async move {
+            workload.open().await;
             let (leader, _) = leader_and_term(&cluster);
             let followers = others(leader);
             let mut ids = 1..;
@@ -66,7 +67,7 @@ fn while_most_disks_are_low_every_node_refuses_new_orders_and_takes_money() {
                 for id in &unpaid {
                     assert!(takes_orders(&cluster, leader, *id).await, "seed {seed}");
                 }
-                // The leader as the last: with two others that have room it would hand over.
+                // The leader goes last: while two others have space, it would transfer leadership.
                 for node_id in low.iter().rev() {
                     cluster.set_disk_low(*node_id, true);
                     sleep(NOTICED_WITHIN).await;
@@ -77,10 +78,10 @@ fn while_most_disks_are_low_every_node_refuses_new_orders_and_takes_money() {
                     let batch = vec![Command::CancelOrder { order: order(id) }, place(id)];
                     assert_eq!(submit(&cluster, node_id, batch).await, Err(RetryReason::DiskLow), "seed {seed}");
                     assert!(takes_money(&cluster, node_id, vec![pay(unpaid[0])]).await, "seed {seed}: node {node_id}");
-                    // What comes with money is let in with it.
+                    // An order that comes with a payment is admitted with it.
                     assert!(takes_money(&cluster, node_id, vec![place(unpaid[1]), pay(unpaid[1])]).await, "seed {seed}");
                 }
-                assert_eq!(leader_and_term(&cluster).0, leader, "seed {seed}: nobody could lead better");
+                assert_eq!(leader_and_term(&cluster).0, leader, "seed {seed}: there is no better leader");
                 for node_id in &low {
                     cluster.set_disk_low(*node_id, false);
                 }
@@ -97,10 +98,10 @@ fn while_most_disks_are_low_every_node_refuses_new_orders_and_takes_money() {
 }
 
 #[test]
-fn a_leader_whose_disk_is_low_hands_over_and_no_order_is_refused() {
+fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
     for seed in 0..SEEDS {
-        play(seed, nothing, |cluster, shop| async move {
-            shop.open().await;
+        play(seed, nothing, |cluster, workload| async move {
+            workload.open().await;
             let (low, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(low).expect("it runs");
             let mut ids = 1..;
@@ -109,7 +110,10 @@ fn a_leader_whose_disk_is_low_hands_over_and_no_order_is_refused() {
             while cluster.leader().is_none_or(|leader| leader == low) {
                 let id = ids.next().expect("no end");
                 assert!(takes_orders(&cluster, others(low)[0], id).await, "seed {seed}: low {low}");
-                assert!(elapsed() < begun + NOTICED_WITHIN + NEW_LEADER_WITHIN, "seed {seed}: it leads with a low disk");
+                assert!(
+                    elapsed() < begun + NOTICED_WITHIN + NEW_LEADER_WITHIN,
+                    "seed {seed}: still the leader with a low disk"
+                );
             }
             sleep(2 * limits::DISK_LOW_HAND_OVER_PAUSE).await;
             for (node_id, id) in NODES.into_iter().zip(ids) {
@@ -123,15 +127,15 @@ fn a_leader_whose_disk_is_low_hands_over_and_no_order_is_refused() {
 }
 
 #[test]
-fn a_node_that_is_away_lends_no_room() {
+fn unreachable_node_does_not_count_as_having_space() {
     for seed in 0..SEEDS {
-        play(seed, nothing, |cluster, shop| async move {
-            shop.open().await;
+        play(seed, nothing, |cluster, workload| async move {
+            workload.open().await;
             let (leader, _) = leader_and_term(&cluster);
             let [low, away] = others(leader)[..] else { unreachable!("three nodes") };
             cluster.set_disk_low(low, true);
             sleep(NOTICED_WITHIN).await;
-            assert!(takes_orders(&cluster, low, 1).await, "seed {seed}: two have room");
+            assert!(takes_orders(&cluster, low, 1).await, "seed {seed}: two nodes have space");
             cluster.crash(away);
             sleep(limits::MEMBER_HEARD_WITHIN + NOTICED_WITHIN).await;
             for node_id in [leader, low] {

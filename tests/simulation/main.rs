@@ -1,13 +1,18 @@
-//! Three nodes under seeds: the product's consensus glue, proposer and domain on a virtual clock, over a simulated network and
-//! simulated disks that lose what was not synced. See `run.rs` for what a run is, `swarm.rs` for its faults, `checks.rs` and
-//! `oracle.rs` for what must hold.
+//! Deterministic simulation of a three-node cluster.
 //!
-//! One seed again: `STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed -- --nocapture"`; with
-//! `STAMPEDE_SIM_TRACE=file` its whole trace.
+//! The production consensus layer and domain run on a virtual clock, over a simulated network and
+//! simulated disks that lose unsynced writes. `run.rs` defines a run, `swarm.rs` its faults, and
+//! `checks.rs` and `oracle.rs` the invariants.
+//!
+//! To replay one seed, run the command below. Add `STAMPEDE_SIM_TRACE=file` for the whole trace.
+//!
+//! ```text
+//! STAMPEDE_SIM_SEED=n make test TEST="--test simulation one_seed -- --nocapture"
+//! ```
 
 // A failed unwrap is a failed test.
 #![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
-// A test exports nothing; here `pub` tells what a module is for.
+// A test binary exports nothing; `pub` marks each module's interface.
 
 mod checks;
 mod cluster;

@@ -1,6 +1,7 @@
-//! An operator who puts a new node in the place of a member, while everything else happens: token, id, learner, one joint change.
+//! A simulated operator that replaces a member during the run: token, id, learner, one joint
+//! change.
 //!
-//! Every step is given again until it is found done, at whoever leads, as `member replace` does.
+//! Like `member replace`, it retries each step on the current leader until the step is done.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,14 +20,14 @@ use crate::world::{Dice, elapsed, sleep, trace};
 const TOKEN: [u8; 16] = [1; 16];
 const JOINER: [u8; 16] = [2; 16];
 const SECRET: &[u8] = b"secret of the simulation";
-/// Of one call.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// Before the next, microseconds.
+/// Timeout of one call.
+const TIMEOUT: Duration = Duration::from_millis(500);
+/// Pause between two attempts, in microseconds.
 const PAUSE: (u64, u64) = (5_000, 60_000);
 /// Before the operator begins, microseconds: at any time under the faults.
 const BEGINS: (u64, u64) = (0, 4_000_000);
 
-/// Begins what the swarm has drawn; true once it is done.
+/// Starts the replacement that the swarm drew, if any. The flag is set once it is done.
 pub fn replacing(cluster: &Cluster) -> Arc<AtomicBool> {
     let is_done = Arc::new(AtomicBool::new(cluster.swarm.replaces.is_none()));
     if let Some(old) = cluster.swarm.replaces {
@@ -40,7 +41,7 @@ pub fn replacing(cluster: &Cluster) -> Arc<AtomicBool> {
     is_done
 }
 
-/// After the heal it comes to its end.
+/// Checks that the replacement finishes after the heal.
 pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duration) {
     while !is_done.load(Ordering::Acquire) && !cluster.world.is_violated() {
         if elapsed() > deadline {
@@ -51,13 +52,13 @@ pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duratio
     }
 }
 
-/// [`SPARE`] is a learner, and runs. False: the run is over.
+/// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.
 async fn joins(cluster: &Cluster) -> bool {
     let secret = *blake3::hash(SECRET).as_bytes();
     let Some(_) =
         at_leader(
             cluster,
-            |node| async move { node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, PATIENCE).await },
+            |node| async move { node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await },
         )
         .await
     else {
@@ -67,7 +68,7 @@ async fn joins(cluster: &Cluster) -> bool {
         MemberNode { node_id: 0, peer_address: format!("n{SPARE}:peer"), client_address: format!("n{SPARE}:client") };
     let admit = |node: SimNode| {
         let addresses = addresses.clone();
-        async move { node.admit(TOKEN, SECRET, JOINER, addresses, PATIENCE).await }
+        async move { node.admit(TOKEN, SECRET, JOINER, addresses, TIMEOUT).await }
     };
     let Some(node_id) = at_leader(cluster, admit).await else { return false };
     if node_id != SPARE {
@@ -100,10 +101,10 @@ pub async fn add(cluster: &Cluster) {
 }
 
 async fn swap(node: SimNode, change: MemberChange) -> Result<MemberPlan, MemberError> {
-    node.change_members(change, false, PATIENCE).await
+    node.change_members(change, false, TIMEOUT).await
 }
 
-/// Whoever leads is asked, until one answers. None: the run is over.
+/// Retries `ask` on the current leader until it succeeds. Returns `None` if the run is over.
 async fn at_leader<T, F>(cluster: &Cluster, ask: impl Fn(SimNode) -> F) -> Option<T>
 where
     F: Future<Output = Result<T, MemberError>>,
@@ -115,7 +116,7 @@ where
         if let Some((node, life)) = cluster.leader().and_then(|leader| cluster.node(leader)) {
             let node_id = node.status().node_id;
             match ask(node).await {
-                // An answer of a node that died meanwhile reaches nobody.
+                // The response of a node that crashed in the meantime is lost.
                 Ok(answer) if cluster.lives(node_id, life) => return Some(answer),
                 Ok(_) => {}
                 Err(MemberError::Token(refusal)) => {
@@ -130,11 +131,11 @@ where
 }
 
 #[test]
-fn of_two_changes_at_one_moment_one_is_made_and_the_other_is_told_to_wait() {
+fn second_concurrent_change_is_rejected_as_in_progress() {
     play(
         1,
         |_| (),
-        |cluster, _shop| async move {
+        |cluster, _workload| async move {
             sleep(A_WHILE).await;
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");

@@ -1,8 +1,8 @@
-//! The network between the nodes: a matrix of directed links that delay, drop, and can be cut one way.
+//! The simulated network: directed links that delay and drop messages, and can be cut one way.
 //!
-//! Every message goes through its protobuf bytes, as on the wire. A message to a dead node finds no connection; one that was
-//! on its way when the node died, or whose link was cut, gets no answer. Calls of one link overtake each other; messages of one
-//! append stream do not.
+//! Every message is encoded to protobuf and back. A message to a dead node finds no connection. One
+//! that was in flight when the node died, or whose link was cut, gets no response. Calls on one
+//! link can overtake each other; messages of one append stream cannot.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::Future;
@@ -28,12 +28,12 @@ use crate::ledger::SimSnapshot;
 use crate::swarm::NetworkFaults;
 use crate::world::{Dice, World, sleep, sleep_until, trace};
 
-/// Messages on their way in one direction of one append stream.
+/// Maximum messages in flight in one direction of an append stream.
 const STREAM_IN_FLIGHT_MAX: usize = 64;
 
 /// A connection that carries nothing for so long is given up, whatever its calls' deadlines are.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
-/// How often a held-up message looks whether its link is healed.
+/// How often a blocked message checks whether its link has healed.
 const JAM_CHECK: Duration = Duration::from_millis(5);
 
 /// From one node to another.
@@ -42,7 +42,7 @@ pub type Direction = (u64, u64);
 /// What becomes of messages on a link that is cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cut {
-    /// The sender learns at once that there is no way.
+    /// The sender gets an error at once.
     Refused,
     /// The sender waits until its deadline.
     BlackHole,
@@ -70,7 +70,7 @@ impl Network {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("one thread: nobody panicked while holding it")
+        self.state.lock().expect("the lock is not poisoned")
     }
 
     pub fn set_faults(&self, faults: NetworkFaults) {
@@ -225,11 +225,12 @@ impl SimLink {
             link.carry((link.to, link.from), to_life).await?;
             Some(handled.map(|message| over_the_wire(&message)).map_err(as_the_caller_sees))
         };
-        // In a task of its own: what has arrived is handled, also when the caller has given up.
+        // Use a separate task: a delivered request is handled even if the caller has given up.
         SimRuntime::spawn(async move {
             match delivered.await {
                 Some(result) => drop(answer.send(result)),
-                // The sender of a lost message knows nothing until its own deadline, or until the connection is given up.
+                // The sender of a lost message knows nothing until its own deadline, or until the
+                // connection is given up.
                 None => sleep(within.min(KEEP_ALIVE)).await,
             }
         });
@@ -239,13 +240,13 @@ impl SimLink {
         }
     }
 
-    /// Waits while a message is on its way; none if it is lost.
+    /// Waits while a message is in flight. Returns `None` if it is lost.
     async fn carry(&self, direction: Direction, to_life: u64) -> Option<()> {
         sleep(self.network.fate()?).await;
         self.arrives(direction, to_life).then_some(())
     }
 
-    /// Sends a stream's requests on their way, and notes when each was sent.
+    /// Sends a stream's requests, and records when each was sent.
     async fn send_requests(
         self,
         mut requests: BoxStream<'static, AppendRequest>,
@@ -258,7 +259,7 @@ impl SimLink {
                 Either::Left((next, _)) => next,
                 Either::Right(((), _)) => return,
             };
-            // A lost packet of a connection: it breaks.
+            // A lost message breaks the stream.
             let (Some(request), Some(delay)) = (next, self.network.fate()) else { return };
             unanswered.lock().expect("one thread").push_back(SimInstant::now());
             arrival = arrival.max(SimInstant::now() + delay);
@@ -289,8 +290,8 @@ impl SimLink {
         }
     }
 
-    /// The messages of a stream's one direction as they arrive. A refusing link or a death ends it; a black hole holds it up
-    /// until the link is healed.
+    /// The messages of a stream's one direction as they arrive. A refusing link or a death ends it;
+    /// a black hole holds it up until the link is healed.
     fn arrivals<M: Send + 'static>(
         self,
         direction: Direction,
@@ -314,7 +315,8 @@ type OnTheWay<M> = (SimInstant, M);
 /// When each request that has no answer yet was sent.
 type Unanswered = Arc<Mutex<VecDeque<SimInstant>>>;
 
-/// The answers as the caller gets them: an error ends them when an answer is late or the connection breaks while one is due.
+/// The answers as the caller gets them: an error ends them when an answer is late or the connection
+/// breaks while one is due.
 fn answers_in_time(
     arriving: BoxStream<'static, Result<AppendResponse, LinkError>>,
     unanswered: Unanswered,

@@ -1,8 +1,11 @@
-//! What the clients were told, and what follows from it.
+//! The oracle: records the responses that clients received, and checks the ledger against them.
 //!
-//! A call that got no answer is *unknown*: it may have happened, or happen yet, and nothing is concluded from it. Everything
-//! else is a promise: an acknowledged command is there, on every replica, for ever; the same command again gets the same
-//! answer; a refused one, or one that was not done, had no effect; a serial belongs to one order over every sighting.
+//! A call without a response is *unknown*: it may have taken effect or may yet, and nothing is
+//! concluded from it. Every other response is a promise:
+//! - An acknowledged command is permanently on every replica.
+//! - Repeating a command gives the same response.
+//! - A command that was refused or not done had no effect.
+//! - A serial number belongs to the same order wherever it is seen.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -56,7 +59,7 @@ impl Id {
 /// All attempts of one id.
 #[derive(Debug, Default)]
 struct Attempts {
-    /// Bodies that may have taken effect: acknowledged, or unknown, or still under way.
+    /// Bodies that may have taken effect: acknowledged, unknown or still in flight.
     possible: Vec<Command>,
     /// The body that was acknowledged, its place and what was said.
     acknowledged: Option<(Command, Place, Outcome)>,
@@ -79,7 +82,7 @@ struct State {
     read_index: u64,
 }
 
-/// Taken when a call is made: what it must at least see.
+/// Captured when a call starts: the least that the call must observe.
 #[derive(Debug, Clone, Copy)]
 pub struct Floor {
     latest: Option<Place>,
@@ -99,7 +102,7 @@ impl Oracle {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("one thread: nobody panicked while holding it")
+        self.state.lock().expect("the lock is not poisoned")
     }
 
     /// To be called before a call is made.
@@ -126,7 +129,8 @@ impl Oracle {
             Answer::Unknown => attempts.remember(command),
             Answer::Replied(reply) => {
                 found.extend(attempts.replied(command, reply));
-                // A fresh execution comes after everything that was answered before it was asked for.
+                // A fresh execution comes after everything that was answered before it was asked
+                // for.
                 if !reply.replayed && floor.latest.is_some_and(|floor| reply.place <= floor) {
                     found.push(("OutOfOrder", format!("{command:?} is at {}, floor {:?}", reply.place, floor.latest)));
                 }
@@ -181,7 +185,7 @@ impl Oracle {
         self.report(found);
     }
 
-    /// A replica's whole ledger, once nothing is under way any more.
+    /// Checks a replica's whole ledger, once nothing is in flight.
     pub fn final_scan(&self, node_id: u64, ledger: &MemoryLedger) {
         let mut found = Vec::new();
         let mut state = self.lock();
@@ -190,15 +194,15 @@ impl Oracle {
                 found.extend(state.sighted(order.id, range));
             }
             if !state.could_be(&Id::Order(order.id), |body| is_body_of_order(body, order)) {
-                found.push(("PhantomOrder", format!("n{node_id}: nobody can have placed {order:?}")));
+                found.push(("PhantomOrder", format!("n{node_id}: no client can have placed {order:?}")));
             }
             if matches!(order.state, OrderState::Cancelled { .. }) && !state.could_be(&Id::Cancel(order.id), |_| true) {
-                found.push(("PhantomCancel", format!("n{node_id}: nobody can have cancelled {order:?}")));
+                found.push(("PhantomCancel", format!("n{node_id}: no client can have cancelled {order:?}")));
             }
         }
         for payment in ledger.all_payments() {
             if !state.could_be(&Id::Payment(payment.name.clone()), |body| is_body_of_payment(body, payment)) {
-                found.push(("PhantomPayment", format!("n{node_id}: nobody can have sent {payment:?}")));
+                found.push(("PhantomPayment", format!("n{node_id}: no client can have sent {payment:?}")));
             }
         }
         found.extend(state.phantoms_after_issue(node_id, ledger));
@@ -222,7 +226,7 @@ impl Oracle {
         (acknowledged, unknown.count())
     }
 
-    /// Calls that nobody knows the end of yet.
+    /// Number of calls that have not returned yet.
     pub fn in_flight(&self) -> usize {
         self.lock().attempts.values().map(|attempts| attempts.in_flight).sum()
     }
@@ -304,17 +308,17 @@ impl State {
         found
     }
 
-    /// What is in the ledger after an issue, and nobody can have asked for.
+    /// Finds voids, stampings, settlements and policies that no client can have requested.
     fn phantoms_after_issue(&mut self, node_id: u64, ledger: &MemoryLedger) -> Vec<Found> {
         let mut found = Vec::new();
         for order in ledger.all_orders() {
             if matches!(order.state, OrderState::Voided { .. }) && !self.could_be(&Id::Void(order.id), |_| true) {
-                found.push(("PhantomVoid", format!("n{node_id}: nobody can have voided {order:?}")));
+                found.push(("PhantomVoid", format!("n{node_id}: no client can have voided {order:?}")));
             }
         }
         for stamping in ledger.all_stampings() {
             if !self.could_be(&Id::Stamp(stamping.order, stamping.document), |_| true) {
-                found.push(("PhantomStamp", format!("n{node_id}: nobody can have asked for {stamping:?}")));
+                found.push(("PhantomStamp", format!("n{node_id}: no client can have asked for {stamping:?}")));
             }
             found.extend(self.stamped(stamping.order, stamping.series, stamping.number, stamping.document));
         }
@@ -325,13 +329,13 @@ impl State {
                 if (*amount, reference) == (refund.amount, &settled.reference))
             };
             if !self.could_be(&Id::Settle(refund.payment.clone()), is_body) {
-                found.push(("PhantomSettlement", format!("n{node_id}: nobody can have settled {refund:?}")));
+                found.push(("PhantomSettlement", format!("n{node_id}: no client can have settled {refund:?}")));
             }
         }
         for policy in ledger.all_policies() {
             let is_body = |command: &Command| matches!(command, Command::SetPolicy(terms) if *terms == policy.terms);
             if !self.could_be(&Id::Policy(policy.terms.version()), is_body) {
-                found.push(("PhantomPolicy", format!("n{node_id}: nobody can have set {policy:?}")));
+                found.push(("PhantomPolicy", format!("n{node_id}: no client can have set {policy:?}")));
             }
         }
         found
@@ -462,7 +466,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledged_order_that_is_gone_is_found() {
+    fn lost_acknowledged_order_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             oracle.final_scan(1, &MemoryLedger::default());
@@ -471,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledged_order_at_another_place_is_found() {
+    fn acknowledged_order_at_another_position_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             oracle.final_scan(1, &ledger_with_the_order(6));
@@ -480,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_order_may_be_there_or_not() {
+    fn unknown_order_may_be_present_or_absent() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &Answer::Unknown);
             oracle.final_scan(1, &MemoryLedger::default());
@@ -490,7 +494,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_or_undone_order_that_is_there_is_found() {
+    fn refused_or_not_done_order_in_the_ledger_is_detected() {
         for answer in [reply(5, Outcome::Refused(Refusal::StockExhausted)), Answer::NotDone] {
             let found = violations(|oracle| {
                 tell(oracle, &place(1), &answer);
@@ -501,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn one_serial_told_for_two_orders_is_found() {
+    fn serial_issued_to_two_orders_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &pay(ORDER), &issued(5, 1));
             tell(oracle, &pay(OrderId::from_bytes([2; 16])), &issued(6, 1));
@@ -510,7 +514,7 @@ mod tests {
     }
 
     #[test]
-    fn one_stamp_told_for_two_documents_is_found() {
+    fn stamp_used_on_two_documents_is_detected() {
         let stamp = |document| Command::StampDocument { order: ORDER, document: DocumentDigest::from_bytes([document; 32]) };
         let stamped = |log_index| {
             let number = StampNumber::new(1).expect("in range");
@@ -524,7 +528,7 @@ mod tests {
     }
 
     #[test]
-    fn a_void_that_nobody_asked_for_is_found() {
+    fn unrequested_void_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
@@ -539,7 +543,7 @@ mod tests {
     }
 
     #[test]
-    fn another_answer_to_the_same_request_is_found() {
+    fn changed_response_to_the_same_request_is_detected() {
         let changed = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             tell(oracle, &place(1), &placed(6));
@@ -553,7 +557,7 @@ mod tests {
     }
 
     #[test]
-    fn two_bodies_accepted_under_one_id_are_found() {
+    fn two_bodies_accepted_under_one_id_are_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             tell(oracle, &place(2), &placed(6));
@@ -562,7 +566,7 @@ mod tests {
     }
 
     #[test]
-    fn an_execution_before_what_was_answered_already_is_found() {
+    fn execution_before_an_acknowledged_command_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &pay(ORDER), &issued(9, 1));
             tell(oracle, &place(1), &placed(5));
@@ -571,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_misses_what_was_answered_is_found() {
+    fn stale_read_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
             let floor = oracle.invoke(&[]);

@@ -1,4 +1,5 @@
-//! One seed's run: start, faults under load, heal, converge, ask about every unknown, a fresh write at every node, full scan.
+//! The run of one seed: start, inject faults under load, heal, write at every node, resolve every
+//! unknown outcome, wait for convergence and scan all replicas.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -23,7 +24,7 @@ const CONVERGES_WITHIN: Duration = Duration::from_secs(10);
 /// How often convergence is looked for.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
-/// As the test harness itself ends after a panic.
+/// The exit code of the test harness after a panic.
 const EXIT_PANICKED: i32 = 101;
 
 pub struct Report {
@@ -67,7 +68,8 @@ pub fn run(seed: u64, plan: impl FnOnce(&World) -> Swarm) -> Report {
 }
 
 thread_local! {
-    /// Of this thread's run. The runtime keeps a task's panic to itself; a run must not.
+    /// Panics of this thread's run. The runtime swallows a task's panic, but the run must report
+    /// it.
     static PANICS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
     static SEED: Cell<u64> = const { Cell::new(0) };
 }
@@ -79,9 +81,10 @@ fn keep_panics() {
         std::panic::set_hook(Box::new(move |panic| {
             PANICS.with_borrow_mut(|panics| panics.push(panic.to_string()));
             usual(panic);
-            // The executor panics with its own lock held: unwinding would hang the test instead of failing it.
+            // The executor panics with its own lock held: unwinding would hang the test instead of
+            // failing it.
             if panic.location().is_some_and(|at| at.file().ends_with("executor/state.rs")) {
-                eprintln!("a task runs without a pause, seed {}", SEED.get());
+                eprintln!("a task is spinning without yielding, seed {}", SEED.get());
                 std::process::exit(EXIT_PANICKED);
             }
         }));
@@ -90,14 +93,14 @@ fn keep_panics() {
 }
 
 async fn live(cluster: Cluster) -> (usize, Duration) {
-    let shop = Shop::new(cluster.clone());
+    let workload = Shop::new(cluster.clone());
     cluster.initialize().await;
     SimRuntime::spawn(cluster.clone().sample());
-    shop.open().await;
+    workload.open().await;
 
     let until = elapsed() + cluster.swarm.duration;
     for _ in 0..cluster.swarm.clients {
-        SimRuntime::spawn(shop.clone().serve(until));
+        SimRuntime::spawn(workload.clone().serve(until));
     }
     let replacing = members::replacing(&cluster);
     schedule::hurt(cluster.clone(), until).await;
@@ -108,33 +111,34 @@ async fn live(cluster: Cluster) -> (usize, Duration) {
     if !cluster.world.is_violated() {
         cluster.heal_all().await;
         members::finished(&cluster, &replacing, elapsed() + CONVERGES_WITHIN).await;
-        settle(&cluster, &shop).await;
+        settle(&cluster, &workload).await;
     }
-    (shop.oracle.tally().0, elapsed())
+    (workload.oracle.tally().0, elapsed())
 }
 
-/// After the heal: the cluster serves, every unknown becomes known, all replicas hold the same, and it is what was promised.
-async fn settle(cluster: &Cluster, shop: &Shop) {
+/// Checks after the heal that the cluster serves, every unknown outcome is resolved, and all
+/// replicas agree with each other and with the oracle.
+async fn settle(cluster: &Cluster, workload: &Shop) {
     let deadline = elapsed() + CONVERGES_WITHIN;
     for node_id in cluster.members() {
         let fresh = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
-        let patience = Duration::from_secs(1);
-        while !answered(&shop.call(node_id, vec![fresh.clone()], patience).await) {
+        let timeout = Duration::from_secs(1);
+        while !answered(&workload.call(node_id, vec![fresh.clone()], timeout).await) {
             if cluster.world.is_violated() || is_over(cluster, deadline, "NotServing", node_id) {
                 return;
             }
             sleep(LOOK_EVERY).await;
         }
     }
-    // What is still under way at some client ends first: then nothing moves any more.
-    while shop.oracle.in_flight() > 0 {
+    // Wait for the clients' calls in flight, after which the state no longer changes.
+    while workload.oracle.in_flight() > 0 {
         if cluster.world.is_violated() || is_over(cluster, deadline, "StillInFlight", 0) {
             return;
         }
         sleep(LOOK_EVERY).await;
     }
-    for command in shop.oracle.unknowns() {
-        if shop.insist(command.clone()).await.is_none() {
+    for command in workload.oracle.unknowns() {
+        if workload.insist(command.clone()).await.is_none() {
             cluster.world.violate("StaysUnknown", format!("{command:?}"));
             return;
         }
@@ -145,7 +149,7 @@ async fn settle(cluster: &Cluster, shop: &Shop) {
         }
         sleep(LOOK_EVERY).await;
     }
-    scan(cluster, shop);
+    scan(cluster, workload);
 }
 
 fn answered(answers: &[crate::oracle::Answer]) -> bool {
@@ -174,14 +178,14 @@ fn has_converged(cluster: &Cluster) -> bool {
 }
 
 /// Every replica, record by record.
-fn scan(cluster: &Cluster, shop: &Shop) {
+fn scan(cluster: &Cluster, workload: &Shop) {
     let members = cluster.members();
     let first = cluster.ledger(members[0]).contents();
     for node_id in members.iter().copied() {
         let ledger = cluster.ledger(node_id);
         let contents = ledger.contents();
         cluster.checks.ledger(node_id, &contents);
-        shop.oracle.final_scan(node_id, &contents);
+        workload.oracle.final_scan(node_id, &contents);
         if contents != first {
             cluster.world.violate("ReplicasDiffer", format!("n{node_id} and n{} hold different records", members[0]));
         }

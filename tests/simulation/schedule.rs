@@ -1,4 +1,5 @@
-//! The faults of one run, one after the other, from the seed; they overlap, since each lasts for a while.
+//! The fault schedule of one run, drawn from the seed. Faults start one after another and can
+//! overlap.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,14 +21,14 @@ const DOWN_FOR_A_WHILE: (u64, u64) = (5_000, 1_500_000);
 const CUT_LASTS: (u64, u64) = (20_000, 1_500_000);
 /// How long disks are low, microseconds.
 const LOW_LASTS: (u64, u64) = (20_000, 1_500_000);
-/// Of cuts to be noticed by the sender at once.
+/// Share of cuts that the sender notices at once.
 const REFUSED_PPM: u32 = 300_000;
 /// How far a clock jumps either way, milliseconds: an hour, longer than any payment window here.
 const CLOCK_JUMP_MS: i64 = 3_600_000;
 /// How long an operator waits for a snapshot or a transfer.
-const OPERATOR_PATIENCE: Duration = Duration::from_secs(1);
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Hurts the cluster until `until`.
+/// Injects faults until `until`.
 pub async fn hurt(cluster: Cluster, until: Duration) {
     let schedule = cluster.swarm.schedule.clone();
     while elapsed() < until && !cluster.world.is_violated() {
@@ -58,7 +59,7 @@ fn inflict(cluster: &Cluster, kind: FaultKind) {
         FaultKind::Snapshot => {
             if let Some((node, _)) = cluster.node(anyone) {
                 cluster.world.count("snapshots asked for");
-                SimRuntime::spawn(async move { drop(node.trigger_snapshot(OPERATOR_PATIENCE).await) });
+                SimRuntime::spawn(async move { drop(node.trigger_snapshot(OPERATOR_TIMEOUT).await) });
             }
         }
         FaultKind::TransferLeader => {
@@ -66,7 +67,7 @@ fn inflict(cluster: &Cluster, kind: FaultKind) {
                 cluster.world.count("transfers asked for");
                 let world = cluster.world.clone();
                 SimRuntime::spawn(async move {
-                    if node.transfer_leader(None, OPERATOR_PATIENCE).await.is_ok() {
+                    if node.transfer_leader(None, OPERATOR_TIMEOUT).await.is_ok() {
                         world.count("transfers done");
                     }
                 });

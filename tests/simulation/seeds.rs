@@ -1,4 +1,4 @@
-//! The tests: which seeds run, and what is said of those that fail.
+//! Seeded tests: the seeds that run, the coverage that they must reach, and the failure report.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -12,8 +12,9 @@ use crate::run::{Report, run, run_seed};
 use crate::swarm::Swarm;
 use crate::world::{Violation, World};
 
-/// Seeds that once failed, each with what it showed. What happens under a seed changes with everything that draws: the
-/// first and the last have unit tests of their own (`proposer_tests.rs`, `log_store.rs`).
+/// Regression seeds, each with the defect that it exposed. Any change in random draws changes what
+/// a seed does, so the first and the last also have unit tests (`proposer/tests/retries.rs`,
+/// `raft/log_store.rs`).
 const REGRESSIONS: &[(u64, &str)] = &[
     (2, "a batch that came back to a stopped node locked the proposer's queue twice, and hung"),
     (3, "a leader tried a dead peer without a pause"),
@@ -39,7 +40,13 @@ fn explain(report: &Report) -> String {
     let tail = &report.trace_tail[report.trace_tail.len().saturating_sub(TAIL_LINES)..];
     let violations: Vec<_> =
         report.violations.iter().map(|violation| format!("{}: {}", violation.name, violation.detail)).collect();
-    format!("{}\nseed {}: {}\nagain: {}", tail.join("\n"), report.seed, violations.join("\n"), reproduction(report.seed))
+    format!(
+        "{}\nseed {}: {}\nreproduce with: {}",
+        tail.join("\n"),
+        report.seed,
+        violations.join("\n"),
+        reproduction(report.seed)
+    )
 }
 
 /// Runs the seeds on as many threads as there are cores; the reports in the seeds' order.
@@ -74,9 +81,12 @@ fn tally(reports: &[Report]) -> String {
     format!("{} seeds, {virtual_time:?} of virtual time, {acknowledged} ids acknowledged, {counts:#?}", reports.len())
 }
 
-/// The planted bugs that simulation can meet, and what each is found by: 1, 4, 7, 8 and 13 live in consensus, 9 in the domain; 2, 3,
-/// 10, 14 and 15 live in the RocksDB ledger, 5 and 6 in the RocksDB log, and their twins in `ledger.rs` and `disk.rs`. 11 and 12 live
-/// in transport, which is not simulated: the drill finds them. 16 is found by `a_leader_whose_disk_stalls_steps_down`.
+/// The violations that detect each planted bug within the simulation's reach.
+///
+/// Bugs 1, 4, 7, 8 and 13 are in consensus, and 9 is in the domain. Bugs 2, 3, 10, 14 and 15 are in
+/// the RocksDB ledger and 5 and 6 in the RocksDB log, with twins in `ledger.rs` and `disk.rs`. Bugs
+/// 11 and 12 are in transport, which is not simulated; the drill finds them. Bug 16 is found by
+/// `a_leader_whose_disk_stalls_steps_down`.
 fn found_by(bug: u8) -> Option<&'static [&'static str]> {
     Some(match bug {
         1 => &["AcknowledgedLost", "AnswerChanged", "DuplicateSerial"],
@@ -100,7 +110,7 @@ fn found_by(bug: u8) -> Option<&'static [&'static str]> {
 #[test]
 fn the_planted_bug_is_found_by_name() {
     let Some(bug) = planted::chosen() else { return };
-    let names = found_by(bug).expect("simulation can meet it");
+    let names = found_by(bug).expect("the bug is within the simulation's reach");
     let found: Vec<_> = run_all(0..SEEDS)
         .into_iter()
         .filter_map(|report| report.violations.first().map(|violation| (report.seed, violation.name)))
@@ -109,7 +119,7 @@ fn the_planted_bug_is_found_by_name() {
     println!("planted bug {bug} was found: {found:?}");
 }
 
-/// What must have happened at least once over all seeds: no coverage, no pass.
+/// Events that must occur at least once over all seeds, or the test fails.
 const COVERED: [&str; 24] = [
     "crashes",
     "clock jumps",
@@ -132,11 +142,12 @@ const COVERED: [&str; 24] = [
     "policies set",
     "voids refused for a stamp",
     "stamps refused for a void",
-    "stamps refused for want of more",
-    "voids refused for their time",
-    "refunds settled otherwise",
+    "stamps refused for an exhausted order",
+    "voids refused after the window",
+    "conflicting settlements refused",
 ];
-/// Ids acknowledged per seed on average, about half of what is usual: fewer, and the clients stood still.
+/// Minimum average of acknowledged ids per seed, about half the usual. Fewer means that the clients
+/// stalled.
 const ACKNOWLEDGED_MIN: usize = 200;
 
 #[test]
@@ -155,10 +166,10 @@ fn random_schedules_hold() {
 }
 
 #[test]
-fn seeds_that_once_failed_hold() {
+fn regression_seeds_hold() {
     for (seed, showed) in REGRESSIONS {
         let report = run_seed(*seed);
-        assert!(report.violations.is_empty(), "{}\nit once showed: {showed}", explain(&report));
+        assert!(report.violations.is_empty(), "{}\nthis seed guards against: {showed}", explain(&report));
     }
 }
 
@@ -177,7 +188,7 @@ fn one_seed() {
 
 /// Two processes, so that addresses, hash seeds and statics differ.
 #[test]
-fn the_same_seed_in_two_processes_gives_the_same_trace() {
+fn same_seed_gives_the_same_trace_in_two_processes() {
     let here = run_seed(7).trace_digest;
     let binary = std::env::current_exe().expect("a test has a binary");
     let child = std::process::Command::new(binary)
@@ -190,7 +201,7 @@ fn the_same_seed_in_two_processes_gives_the_same_trace() {
     assert!(said.contains(&expected), "here: {expected}\nthere: {said}");
 }
 
-/// Seeds of a test that shows that a defect is found: one that shows it is enough.
+/// Number of seeds for a test that expects a violation. One seed that shows it is enough.
 const DEFECT_SEEDS: u64 = 20;
 
 /// What is violated first in each of the seeds.
@@ -198,27 +209,28 @@ fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
     (0..DEFECT_SEEDS).filter_map(|seed| run(seed, &plan).violations.into_iter().next()).collect()
 }
 
-/// openraft restores a killed leader's office by default. Killed before its own sync, it comes back in the same term and writes
-/// other entries at log ids that its followers hold already.
+/// By default openraft restores a restarted leader's leadership. If it was killed before its own
+/// sync, it returns in the same term and writes different entries at log ids that its followers
+/// already hold.
 #[test]
-fn with_leader_restore_on_replicas_diverge() {
+fn leader_restore_makes_replicas_diverge() {
     let without = Some(Safeguard::NoLeaderRestore);
     let restored = first_violations(|world| Swarm { without, ..Swarm::leaders_back_at_once(world) });
     let is_divergence = |violation: &Violation| violation.name == "CommittedEntriesDiffer";
     assert!(restored.iter().any(is_divergence), "found only {restored:?}");
     let plain = first_violations(Swarm::leaders_back_at_once);
-    assert!(plain.is_empty(), "without it the same schedule holds, but: {plain:?}");
+    assert!(plain.is_empty(), "the same schedule must hold without leader restore: {plain:?}");
 }
 
-/// The checks are worth something: what no cluster can survive, they see.
+/// Validates the checks: they must detect a fault that no cluster can survive.
 #[test]
-fn disks_that_lie_about_syncing_are_found_out() {
+fn disks_that_lie_about_syncs_are_detected() {
     let found = first_violations(|world| {
         let mut swarm = Swarm::power_cuts(world);
         swarm.disk.lies = true;
         swarm
     });
-    // A node that does not start would be a fault of the lie, not a find of the checks.
+    // A node that fails to start would show a flaw in the simulated fault, not a detection.
     let is_find =
         |violation: &Violation| ["AcknowledgedLost", "CommittedEntriesDiffer", "TwoLeadersInOneTerm"].contains(&violation.name);
     assert!(found.iter().any(is_find), "found only {found:?}");

@@ -1,5 +1,7 @@
-//! Which faults a seed's run meets. Each class is switched fully on or off, and draws its own intensity: runs in which
-//! everything happens at once hide what one class alone would show.
+//! Swarm testing: the fault configuration that each seed draws.
+//!
+//! Each fault class is switched fully on or off and draws its own intensity, because runs with
+//! every fault at once hide what a single class would expose.
 
 use std::time::Duration;
 
@@ -10,30 +12,30 @@ use stampede::consensus::Safeguard;
 use crate::cluster::NODES;
 use crate::world::{Dice, World};
 
-/// Parts of a million.
+/// Parts per million.
 pub type Ppm = u32;
-/// Least and most, microseconds.
+/// Minimum and maximum, in microseconds.
 pub type Micros = (u64, u64);
 
 #[derive(Debug, Clone)]
 pub struct DiskFaults {
     pub sync: Micros,
-    /// Of a sync to take as long as `stall` instead.
+    /// Chance that a sync takes `stall` instead.
     pub stall_chance: Ppm,
     pub stall: Micros,
-    /// Of a crash to keep a prefix of what was written and not synced, instead of nothing.
+    /// Chance that a crash keeps a prefix of the unsynced writes instead of none.
     pub torn_chance: Ppm,
-    /// Of an applied batch to reach the disk at once, unasked: a crash goes back no further.
+    /// Chance that an apply is flushed at once, so that no crash can revert it.
     pub ledger_flush_chance: Ppm,
-    /// The disk is broken: it says "synced" before it is, and a crash takes the newest records, and the vote, all the same. No
-    /// cluster survives that; only the test of the checks has such disks.
+    /// The disk acknowledges syncs early, so a crash loses the newest records and the vote. No
+    /// cluster survives that; it is only used to validate the checks.
     pub lies: bool,
     /// Every sync fails from now on, and says so.
     pub fails: bool,
 }
 
 impl DiskFaults {
-    /// The same disk, no worse than its usual self.
+    /// The same disk without slow syncs or stalls.
     pub fn calm(&self) -> Self {
         Self { sync: (100, 400), stall_chance: 0, ..self.clone() }
     }
@@ -42,7 +44,7 @@ impl DiskFaults {
 #[derive(Debug, Clone)]
 pub struct NetworkFaults {
     pub delay: Micros,
-    /// Of a message to take as long as `slow` instead.
+    /// Chance that a message takes `slow` instead.
     pub slow_chance: Ppm,
     pub slow: Micros,
     pub drop_chance: Ppm,
@@ -62,9 +64,10 @@ pub struct Schedule {
     pub kinds: Vec<FaultKind>,
     /// Between one fault and the next.
     pub pause: Micros,
-    /// Of a crashed node to be back within milliseconds.
+    /// Chance that a crashed node restarts within milliseconds.
     pub restart_at_once_chance: Ppm,
-    /// The node whose clock is not to be trusted: no cluster keeps time while half of its clocks are wrong.
+    /// The node whose clock is not to be trusted: no cluster keeps time while half of its clocks
+    /// are wrong.
     pub wrong_clock: u64,
 }
 
@@ -76,17 +79,17 @@ pub enum FaultKind {
     CrashAll,
     /// All links of one node, both ways.
     Isolate,
-    /// All links of the leader, one way: it is heard and hears nothing, or the other way round.
+    /// All links of the leader, in one direction: inbound or outbound.
     Deafen,
     /// One direction of one link.
     CutOneWay,
     /// A snapshot now, and the log purged up to it.
     Snapshot,
-    /// The leader hands over, as before a planned stop.
+    /// A leadership transfer, as before a planned stop.
     TransferLeader,
     /// The clock of [`Schedule::wrong_clock`], forward or back.
     JumpClock,
-    /// Some of the disks have less room than their floor, for a while.
+    /// Some disks fall below their free-space floor for a while.
     LowDisks,
 }
 
@@ -100,17 +103,18 @@ pub struct Swarm {
     pub duration: Duration,
     /// Between one call of a client and its next.
     pub think: Micros,
-    /// Of the second series, which runs out.
+    /// Capacity of the second series, which runs out.
     pub scarce_capacity: u64,
     pub payment_window: Duration,
-    /// See `NodeSettings`: small, so that snapshots, purges and back-pressure happen within seconds.
+    /// See `NodeSettings`: small, so that snapshots, purges and back-pressure happen within
+    /// seconds.
     pub snapshot_after_entries: u64,
     pub entries_kept_after_snapshot: u64,
     pub append_entries_max: u64,
     pub entries_in_flight_max: usize,
-    /// Whose place [`SPARE`](crate::cluster::SPARE) takes, from joining to the old one's removal.
+    /// The member that [`SPARE`](crate::cluster::SPARE) replaces during the run.
     pub replaces: Option<u64>,
-    /// What the product never leaves out.
+    /// A safeguard to turn off. Production never does.
     pub without: Option<Safeguard>,
 }
 
@@ -120,7 +124,7 @@ const DURATION: Duration = Duration::from_secs(6);
 impl Swarm {
     pub fn draw(world: &World) -> Self {
         let mut swarm = Self::drawn(world);
-        // The last to be drawn, so that what a seed drew before it had them stays the same.
+        // Drawn last, so that they do not shift the draws above for existing seeds.
         swarm.schedule.wrong_clock = world.draw(Dice::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
         swarm.replaces = world.draw(Dice::Swarm, |rng| rng.random_bool(0.4).then(|| NODES.choose(rng).copied()).flatten());
         if world.draw(Dice::Swarm, |rng| rng.random_bool(0.3)) {
@@ -190,7 +194,8 @@ impl Swarm {
         })
     }
 
-    /// Leaders are killed under load, before their own slow syncs, and are back before anybody misses them.
+    /// Leaders are killed under load, before their slow syncs finish, and restart before any
+    /// follower times out.
     pub fn leaders_back_at_once(world: &World) -> Self {
         let mut swarm = Self::draw(world);
         swarm.disk = DiskFaults { sync: (2_000, 12_000), stall_chance: 0, torn_chance: 0, ..swarm.disk };
@@ -206,7 +211,7 @@ impl Swarm {
         swarm
     }
 
-    /// Nothing happens by itself: for the tests that say what does.
+    /// No random faults, for directed tests.
     pub fn calm(world: &World) -> Self {
         let mut swarm = Self::draw(world);
         swarm.disk = DiskFaults { torn_chance: 0, ledger_flush_chance: 0, ..swarm.disk.calm() };

@@ -1,8 +1,11 @@
-//! The buyers of the rush and their payment provider: they order, pay (twice, late, too little, again), cancel, give up, stamp
-//! documents, void what they bought, ask for their order, try the same id at another node after a time-out, and sometimes use an id
-//! for something else. What is owed back is paid back now and then.
+//! The client workload: buyers and their payment provider.
 //!
-//! Every call goes through the oracle. A call whose node dies under it is unknown, whatever it might still have said.
+//! Buyers order, pay (twice, late, too little, again), cancel, give up, stamp documents, void
+//! purchases and read their orders. They retry an id on another node after a timeout, and sometimes
+//! reuse an id for a different request. Some of the refunds due are settled.
+//!
+//! Every call goes through the oracle. If its node dies during a call, the outcome is unknown,
+//! whatever the node returned.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +24,7 @@ use crate::cluster::Cluster;
 use crate::oracle::{Answer, Oracle};
 use crate::world::{Dice, World, elapsed, sleep, trace};
 
-/// Rupiah; the law's.
+/// The statutory face value, in rupiah.
 const FACE_VALUE_IDR: u64 = 10_000;
 const AMPLE_CAPACITY: u64 = 1_000_000;
 /// How often a buyer tries one request before leaving it unknown.
@@ -29,12 +32,13 @@ const TRIES_MAX: u32 = 5;
 /// Between two tries, microseconds.
 const TRY_AGAIN_AFTER: (u64, u64) = (1_000, 120_000);
 /// How long a buyer waits for one answer, microseconds.
-const PATIENCE: (u64, u64) = (60_000, 1_200_000);
+const TIMEOUT: (u64, u64) = (60_000, 1_200_000);
 /// Between a buyer and a node, microseconds.
 const ACCESS_DELAY: (u64, u64) = (50, 500);
-/// Between two deliveries of one payment notice, microseconds.
+/// Delay between two deliveries of one payment notification, in microseconds.
 const NOTICE_DELAY: (u64, u64) = (500, 700_000);
-/// After the payment window, until a late payment: by then the leader has had the order expire, as a rule.
+/// After the payment window, until a late payment: by then the leader has had the order expire, as
+/// a rule.
 const LATE: Duration = Duration::from_millis(700);
 
 /// Cheap to clone: clones share everything.
@@ -118,10 +122,11 @@ impl Shop {
             quantity: Quantity::new(quantity).expect("in range"),
         };
         if self.one_in(20) {
-            // Another body under the same id, at the same time: at most one of them may be accepted.
-            let shop = self.clone();
+            // Another body under the same id, at the same time: at most one of them may be
+            // accepted.
+            let workload = self.clone();
             let other = place(quantity + 1);
-            SimRuntime::spawn(async move { shop.insist(other).await });
+            SimRuntime::spawn(async move { workload.insist(other).await });
         }
         let placed = self.insist(place(quantity)).await;
         if self.one_in(3) {
@@ -156,8 +161,8 @@ impl Shop {
                 self.insist(Command::CancelOrder { order }).await;
             }
             Intent::CancelAndPay => {
-                let shop = self.clone();
-                SimRuntime::spawn(async move { shop.insist(Command::CancelOrder { order }).await });
+                let workload = self.clone();
+                SimRuntime::spawn(async move { workload.insist(Command::CancelOrder { order }).await });
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
@@ -171,8 +176,8 @@ impl Shop {
             }
             Intent::PayAndRace => {
                 self.notify(order, "p", due_idr).await;
-                let shop = self.clone();
-                SimRuntime::spawn(async move { shop.void(order).await });
+                let workload = self.clone();
+                SimRuntime::spawn(async move { workload.void(order).await });
                 self.stamp(order).await;
             }
         }
@@ -190,16 +195,16 @@ impl Shop {
             amount: Rupiah::payment(i64::try_from(amount_idr).expect("small")).expect("in range"),
         };
         if self.one_in(25) {
-            let shop = self.clone();
+            let workload = self.clone();
             let other = notice(amount_idr + FACE_VALUE_IDR);
-            SimRuntime::spawn(async move { shop.insist(other).await });
+            SimRuntime::spawn(async move { workload.insist(other).await });
         }
         let repeats = self.world.draw(Dice::Workload, |rng| rng.random_range(0..3));
         for _ in 0..repeats {
-            let (shop, again) = (self.clone(), notice(amount_idr));
+            let (workload, again) = (self.clone(), notice(amount_idr));
             SimRuntime::spawn(async move {
-                sleep(shop.world.micros(Dice::Workload, NOTICE_DELAY)).await;
-                shop.insist(again).await
+                sleep(workload.world.micros(Dice::Workload, NOTICE_DELAY)).await;
+                workload.insist(again).await
             });
         }
         let reply = self.insist(notice(amount_idr)).await;
@@ -231,7 +236,8 @@ impl Shop {
         }
     }
 
-    /// Every second refund is paid out; now and then two clerks do it at once, or one is wrong about the amount.
+    /// Every second refund is paid out; now and then two clerks do it at once, or one is wrong
+    /// about the amount.
     async fn pay_back(&self, payment: PaymentName, amount_idr: u64) {
         if self.one_in(2) {
             return;
@@ -242,8 +248,8 @@ impl Shop {
             reference: SettlementReference::new(reference).expect("plain"),
         };
         if self.one_in(8) {
-            let (shop, other) = (self.clone(), settle("t2", amount_idr));
-            SimRuntime::spawn(async move { shop.insist(other).await });
+            let (workload, other) = (self.clone(), settle("t2", amount_idr));
+            SimRuntime::spawn(async move { workload.insist(other).await });
         }
         if self.one_in(8) {
             self.insist(settle("t1", amount_idr + 1)).await;
@@ -257,12 +263,12 @@ impl Shop {
         self.insist(Command::SetPolicy(terms)).await;
     }
 
-    /// The same request at one node after the other until one answers, or patience ends.
+    /// Retries the request on random members until one replies or the attempts run out.
     pub async fn insist(&self, command: Command) -> Option<Reply> {
         for _ in 0..TRIES_MAX {
             let node_id = self.a_member();
-            let patience = self.world.micros(Dice::Workload, PATIENCE);
-            let answers = self.call(node_id, vec![command.clone()], patience).await;
+            let timeout = self.world.micros(Dice::Workload, TIMEOUT);
+            let answers = self.call(node_id, vec![command.clone()], timeout).await;
             if let [Answer::Replied(reply)] = answers.as_slice() {
                 return Some(reply.clone());
             }
@@ -290,7 +296,7 @@ impl Shop {
         answers
     }
 
-    /// What happens after an issue, and what it must be refused for: all of it must have been met.
+    /// Counts the outcomes of post-issue commands, for the coverage check.
     fn count_done(&self, answer: &Answer) {
         let Answer::Replied(Reply { outcome, replayed: false, .. }) = answer else { return };
         self.world.count(match outcome {
@@ -300,9 +306,9 @@ impl Shop {
             Outcome::PolicySet => "policies set",
             Outcome::Refused(Refusal::OrderStamped) => "voids refused for a stamp",
             Outcome::Refused(Refusal::OrderVoided) => "stamps refused for a void",
-            Outcome::Refused(Refusal::OrderExhausted) => "stamps refused for want of more",
-            Outcome::Refused(Refusal::VoidWindowClosed) => "voids refused for their time",
-            Outcome::Refused(Refusal::RefundReused { .. }) => "refunds settled otherwise",
+            Outcome::Refused(Refusal::OrderExhausted) => "stamps refused for an exhausted order",
+            Outcome::Refused(Refusal::VoidWindowClosed) => "voids refused after the window",
+            Outcome::Refused(Refusal::RefundReused { .. }) => "conflicting settlements refused",
             _ => return,
         });
     }
@@ -333,23 +339,23 @@ impl Shop {
         }
     }
 
-    /// Only what is new may be refused for want of room, and nothing that comes with money.
+    /// Checks that low disk space rejects only new orders, and none that comes with a payment.
     fn refused_for_room(&self, commands: &[Command]) {
-        self.world.count("calls refused for want of room");
+        self.world.count("calls refused for low disk space");
         let places = commands.iter().any(|command| matches!(command, Command::PlaceOrder { .. }));
         let pays = commands.iter().any(|command| matches!(command, Command::RecordPayment { .. }));
         if !places || pays {
-            self.world.violate("WrongCallRefusedForRoom", format!("{commands:?}"));
+            self.world.violate("WrongCallRefusedForDiskSpace", format!("{commands:?}"));
         }
     }
 
     async fn read(&self, order: OrderId) {
         let node_id = self.a_member();
-        let patience = self.world.micros(Dice::Workload, PATIENCE);
+        let timeout = self.world.micros(Dice::Workload, TIMEOUT);
         sleep(self.world.micros(Dice::Workload, ACCESS_DELAY)).await;
         let Some((node, life)) = self.cluster.node(node_id) else { return };
         let floor = self.oracle.invoke(&[]);
-        let Ok(read) = node.read(Consistency::Linearizable, patience).await else { return };
+        let Ok(read) = node.read(Consistency::Linearizable, timeout).await else { return };
         if !self.cluster.lives(node_id, life) {
             return;
         }
@@ -361,7 +367,7 @@ impl Shop {
         }
     }
 
-    /// Nobody calls a node that was removed.
+    /// Picks a random member; clients do not call a removed node.
     fn a_member(&self) -> u64 {
         let members = self.cluster.members();
         members[self.world.draw(Dice::Workload, |rng| rng.random_range(0..members.len()))]

@@ -1,8 +1,8 @@
-//! What everything in one simulated run shares: randomness from the seed, the virtual clock, the trace, the counts of what
-//! was done to the cluster, and the violations found.
+//! Shared state of one simulated run: seeded randomness, the virtual clock, the trace, event counts
+//! and violations.
 //!
-//! Not here: anything that knows of Raft, of stamps, or of a fault's meaning. All of it lives on one thread; the mutex is there
-//! because the traits under test ask for `Send`.
+//! It knows nothing of Raft, stamps or specific faults. Everything runs on one thread; the mutex
+//! exists only because the traits under test require `Send`.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,10 +16,12 @@ use rand_chacha::ChaCha8Rng;
 
 /// Lines of the trace kept for a failure's report; the digest covers all of them.
 const TRACE_TAIL_LINES: usize = 400;
-/// Unix time at the start of the virtual clock, milliseconds: 5 September 2024, 08:00 WIB, the morning of the rush.
+/// Unix time at the start of the virtual clock, milliseconds: 5 September 2024, 08:00 WIB, the
+/// morning of the rush.
 const UNIX_MS_AT_START: u64 = 1_725_498_000_000;
 
-/// Draws of one kind do not shift those of another: a change of the network's dice leaves the schedule of crashes alone.
+/// Independent random streams, so that a change in the network's draws does not shift the crash
+/// schedule.
 #[derive(Debug, Clone, Copy)]
 pub enum Dice {
     Swarm,
@@ -32,7 +34,7 @@ pub enum Dice {
 const DICE_KINDS: usize = 5;
 
 struct Inner {
-    dice: [ChaCha8Rng; DICE_KINDS],
+    streams: [ChaCha8Rng; DICE_KINDS],
     trace: blake3::Hasher,
     trace_lines: u64,
     tail: VecDeque<String>,
@@ -41,7 +43,7 @@ struct Inner {
     violations: Vec<Violation>,
 }
 
-/// A fact that must never be. The name is the invariant's.
+/// A violated invariant, with the invariant's name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub name: &'static str,
@@ -56,14 +58,14 @@ pub struct World {
 
 impl World {
     pub fn new(seed: u64, keep_whole_trace: bool) -> Self {
-        let dice = std::array::from_fn(|kind| {
+        let streams = std::array::from_fn(|kind| {
             let mut rng = ChaCha8Rng::seed_from_u64(seed);
             rng.set_stream(kind as u64);
             rng
         });
         Self {
             inner: Arc::new(Mutex::new(Inner {
-                dice,
+                streams,
                 trace: blake3::Hasher::new(),
                 trace_lines: 0,
                 tail: VecDeque::new(),
@@ -79,18 +81,18 @@ impl World {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn draw<T>(&self, dice: Dice, from: impl FnOnce(&mut ChaCha8Rng) -> T) -> T {
-        from(&mut self.lock().dice[dice as usize])
+    pub fn draw<T>(&self, stream: Dice, from: impl FnOnce(&mut ChaCha8Rng) -> T) -> T {
+        from(&mut self.lock().streams[stream as usize])
     }
 
     /// True with this chance, in parts of a million.
-    pub fn chance(&self, dice: Dice, ppm: u32) -> bool {
-        self.draw(dice, |rng| rng.random_range(0..1_000_000u32) < ppm)
+    pub fn chance(&self, stream: Dice, ppm: u32) -> bool {
+        self.draw(stream, |rng| rng.random_range(0..1_000_000u32) < ppm)
     }
 
     /// Microseconds between the two, uniformly.
-    pub fn micros(&self, dice: Dice, (least, most): (u64, u64)) -> Duration {
-        Duration::from_micros(self.draw(dice, |rng| rng.random_range(least..=most)))
+    pub fn micros(&self, stream: Dice, (least, most): (u64, u64)) -> Duration {
+        Duration::from_micros(self.draw(stream, |rng| rng.random_range(least..=most)))
     }
 
     pub fn trace(&self, line: std::fmt::Arguments<'_>) {

@@ -1,16 +1,19 @@
-//! What time it is, by the clocks of the voters and not of one node.
+//! Cluster time, derived from a quorum of the voters' clocks.
 //!
-//! The leader stamps its entries with it, and orders expire by that stamp: a leader whose clock jumps ahead must not expire what has
-//! time left, and since ledger time never goes back, nobody could mend it. So every peer tells its clock with each answer to an
-//! append and to a vote, and keeps on being counted by it when it no longer answers. A new leader has heard those that elected it.
+//! The leader timestamps its entries with cluster time, and orders expire by those timestamps. A
+//! leader whose clock jumps ahead must not expire orders early: ledger time never goes back, so
+//! that could not be repaired. Every peer therefore reports its clock in each append and vote
+//! response, and its last sample is extrapolated when it stops responding. A new leader already has
+//! samples from the voters that elected it.
 //!
-//! Of the clocks that are known, the one counts that a majority of the voters' number is not behind of: with all voters known, the
-//! median. While fewer than half of the voters' clocks are wrong, one of those in front of it is right, so that it is never ahead of
-//! the true time, whoever was not heard. (An answer that was long under way makes a clock look late by as long: the same side.)
+//! Cluster time is the latest time that a quorum of clocks has reached; with all voters known, that
+//! is the median. While fewer than half of the clocks are wrong, the quorum includes a correct one,
+//! so cluster time is never ahead of true time, whichever voters are unreachable. Network delay
+//! only makes a sample look late, which errs on the same safe side.
 //!
-//! What is left: while so few are known that one of them decides, as after the election of a leader that has heard one peer, a clock
-//! that is behind holds the time back until others are heard. Orders expire late then; and what was placed while time stood still
-//! has less time left by as much, once it goes on.
+//! Limitation: while only a bare quorum is known, for example just after an election, one slow
+//! clock holds cluster time back until other samples arrive. Orders then expire late, and an order
+//! placed during the stall has that much less time left once cluster time catches up.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -32,18 +35,19 @@ use crate::planted::Bug;
 pub(crate) struct AgreedTime<RT: AsyncRuntime> {
     own: Clock,
     peers: Mutex<BTreeMap<u64, Told<RT>>>,
-    /// Who has a vote. Consensus begins after this.
+    /// Source of the voter set. It is set later, because Raft starts after this struct is created.
     metrics: OnceLock<WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>>,
 }
 
-/// A peer's clock when its answer came.
+/// A peer's clock reading, and the instant at which it arrived.
 struct Told<RT: AsyncRuntime> {
     clock_ms: u64,
     at: InstantOf<TypeConfig<RT>>,
 }
 
 impl<RT: AsyncRuntime> Told<RT> {
-    /// What that clock shows now, if it goes as this node's steady clock does. `None`: it was told too long ago to say.
+    /// Extrapolates the reading with this node's monotonic clock. Returns `None` if the sample is
+    /// too old.
     fn clock_ms(&self) -> Option<u64> {
         let since = self.at.elapsed();
         (since <= limits::PEER_CLOCK_AGE_MAX).then(|| self.clock_ms.saturating_add(millis(since)))
@@ -55,22 +59,22 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
         Self { own, peers: Mutex::default(), metrics: OnceLock::new() }
     }
 
-    /// From now on the voters are those of `metrics`.
+    /// Starts reading the voter set from `metrics`.
     pub(crate) fn follow(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
         let is_first = self.metrics.set(metrics).is_ok();
-        debug_assert!(is_first, "a node has one consensus");
+        debug_assert!(is_first, "a node has only one Raft instance");
     }
 
-    /// This node's own clock, Unix milliseconds: for its peers.
+    /// This node's own clock in Unix milliseconds, as reported to its peers.
     pub(crate) fn own_ms(&self) -> u64 {
         (self.own)()
     }
 
-    /// `peer` answered. 0: it does not tell its clock.
+    /// Records the clock in a response from `peer`. 0 means that the peer does not report it.
     pub(crate) fn heard(&self, peer: u64, clock_ms: u64) {
         if clock_ms > 0 {
-            let told = Told { clock_ms, at: TypeConfig::<RT>::now() };
-            self.peers.lock().insert(peer, told);
+            let sample = Told { clock_ms, at: TypeConfig::<RT>::now() };
+            self.peers.lock().insert(peer, sample);
         }
     }
 
@@ -82,27 +86,28 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
         LedgerTime(agreed(clocks.into_values().collect(), voters))
     }
 
-    /// How far the clock of each voter that is known is ahead of the agreed time, milliseconds.
+    /// Offset of each known voter clock from cluster time, in milliseconds; positive is ahead.
     pub(crate) fn offsets_ms(&self) -> BTreeMap<u64, i64> {
         let LedgerTime(now) = self.now();
         let signed = |clock: u64| i64::try_from(clock).unwrap_or(i64::MAX);
         self.clocks().0.into_iter().map(|(node, clock)| (node, signed(clock) - signed(now))).collect()
     }
 
-    /// Of this node and of the voters that told theirs; and how many voters there are.
+    /// Returns the clocks of this node and of the voters with a sample, and the number of voters.
     fn clocks(&self) -> (BTreeMap<u64, u64>, usize) {
         let Some(metrics) = self.metrics.get() else { return ([(0, self.own_ms())].into(), 1) };
         let metrics = metrics.borrow_watched();
         let peers = self.peers.lock();
         let voters: Vec<u64> = metrics.membership_config.membership().voter_ids().collect();
-        let told = |voter: &u64| Some((*voter, peers.get(voter)?.clock_ms()?));
-        let mut clocks: BTreeMap<u64, u64> = voters.iter().filter_map(told).collect();
+        let sample = |voter: &u64| Some((*voter, peers.get(voter)?.clock_ms()?));
+        let mut clocks: BTreeMap<u64, u64> = voters.iter().filter_map(sample).collect();
         clocks.insert(metrics.id, self.own_ms());
         (clocks, voters.len())
     }
 }
 
-/// The latest clock that as many as a majority of the voters are not behind of; the earliest if there are not so many.
+/// Returns the latest time that a quorum of clocks has reached, or the earliest clock if fewer than
+/// a quorum are known.
 fn agreed(mut clocks: Vec<u64>, voters: usize) -> u64 {
     clocks.sort_unstable();
     let majority = voters / 2 + 1;
@@ -126,16 +131,16 @@ mod tests {
     const BEHIND: u64 = 1_000;
 
     #[test]
-    fn one_wrong_clock_of_three_decides_nothing() {
+    fn one_wrong_clock_of_three_is_ignored() {
         for wrong in [AHEAD, BEHIND] {
             assert_eq!(agreed(vec![wrong, RIGHT, RIGHT], 3), RIGHT);
         }
-        assert_eq!(agreed(vec![AHEAD, RIGHT], 3), RIGHT, "the third was not heard");
-        assert_eq!(agreed(vec![AHEAD], 3), AHEAD, "nobody was: that node leads nobody");
+        assert_eq!(agreed(vec![AHEAD, RIGHT], 3), RIGHT, "the third is unreachable");
+        assert_eq!(agreed(vec![AHEAD], 3), AHEAD, "no peer is reachable, so this node cannot be a working leader");
     }
 
     #[test]
-    fn two_clocks_ahead_of_five_decide_nothing_whoever_was_heard() {
+    fn two_fast_clocks_of_five_are_ignored_in_any_quorum() {
         for heard in [vec![AHEAD, AHEAD, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT, RIGHT]] {
             assert_eq!(agreed(heard, 5), RIGHT);
         }
@@ -144,19 +149,19 @@ mod tests {
     }
 
     #[test]
-    fn who_is_alone_goes_by_its_own() {
+    fn single_node_uses_its_own_clock() {
         assert_eq!(agreed(vec![RIGHT], 1), RIGHT);
-        assert_eq!(AgreedTime::<SimRuntime>::new(Arc::new(|| RIGHT)).clocks(), ([(0, RIGHT)].into(), 1), "before consensus");
+        assert_eq!(AgreedTime::<SimRuntime>::new(Arc::new(|| RIGHT)).clocks(), ([(0, RIGHT)].into(), 1), "before Raft starts");
     }
 
     #[test]
-    fn a_clock_that_was_told_goes_on_until_nobody_can_say_what_it_shows() {
+    fn sample_is_extrapolated_until_it_is_too_old() {
         SimRuntime::with_seed(0).block_on(async {
-            let told = Told::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
+            let sample = Told::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
             TypeConfig::<SimRuntime>::sleep(Duration::from_secs(90)).await;
-            assert_eq!(told.clock_ms(), Some(RIGHT + 90_000));
+            assert_eq!(sample.clock_ms(), Some(RIGHT + 90_000));
             TypeConfig::<SimRuntime>::sleep(limits::PEER_CLOCK_AGE_MAX).await;
-            assert_eq!(told.clock_ms(), None);
+            assert_eq!(sample.clock_ms(), None);
         });
     }
 }

@@ -1,12 +1,14 @@
-//! Whose disk has less room than its floor, and whether new orders are taken in.
+//! Low-disk state of the voters, and the leader's decision whether to accept new orders.
 //!
-//! What is committed is written to every voter's disk, so new orders must stop before a majority of the disks is full: what is left is
-//! for the payments, stamps and refunds of what is ordered. Each node looks at its own disk, and tells with each answer to an append
-//! and to a vote whether it is low; the leader decides for all, and tells with each append. A node that does not tell is not low:
-//! it is of a version that does not know of it.
+//! Every committed entry is written to every voter's disk, so new orders must stop before a
+//! majority of the disks is full. The remaining space is for the payments, stamps and refunds of
+//! existing orders. Each node checks its own disk and reports the result in each append and vote
+//! response. The leader decides for the cluster and sends its decision with each append. A node
+//! that reports nothing runs a version without this feature and counts as not low.
 //!
-//! Left to others: what a disk's floor is (`operations::disk_floor`), looking again and again (`floor_watch`), and a disk that is
-//! full all the same, which ends its node (`FirstFailure`).
+//! See also `operations::disk_floor` (computes the floor), `node::tasks::disk_floor` (the periodic
+//! check) and [`FirstFailure`](crate::consensus::raft::first_failure::FirstFailure) (a disk that
+//! fills up anyway stops its node).
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -17,24 +19,24 @@ use crate::limits;
 
 #[derive(Debug, Default)]
 pub(crate) struct LowDisks {
-    own: AtomicBool,
-    /// Peers that said so with their last answer, at any time: a disk gets no room while its node is away, or the node tells it
-    /// when it is back.
+    local: AtomicBool,
+    /// Peers whose last response reported a low disk. Entries do not expire: a disk is assumed to
+    /// stay low while its node is down, and the node reports any change when it returns.
     peers: Mutex<BTreeSet<u64>>,
-    /// What the leader last said of new orders: twice its term, and one more if it refuses them.
-    word: AtomicU64,
+    /// The leader's last decision, packed as `term << 1 | rejects_new_orders`.
+    decision: AtomicU64,
 }
 
 impl LowDisks {
     pub(crate) fn set_own(&self, is_low: bool) {
-        self.own.store(is_low, Ordering::Relaxed);
+        self.local.store(is_low, Ordering::Relaxed);
     }
 
-    pub(crate) fn own(&self) -> bool {
-        self.own.load(Ordering::Relaxed)
+    pub(crate) fn is_local_low(&self) -> bool {
+        self.local.load(Ordering::Relaxed)
     }
 
-    /// `peer` answered.
+    /// Records the disk state in a response from `peer`.
     pub(crate) fn heard(&self, peer: u64, is_low: bool) {
         let mut peers = self.peers.lock();
         if is_low {
@@ -48,29 +50,30 @@ impl LowDisks {
         self.peers.lock().contains(&peer)
     }
 
-    /// The leader of `term`, which may be this node, refuses new orders or does not. Of an earlier term it no longer counts.
-    /// True if it said otherwise before.
+    /// Records whether the leader of `term`, possibly this node, rejects new orders. A decision
+    /// from an earlier term is ignored. Returns true if the decision changed.
     pub(crate) fn told(&self, term: u64, refuses: bool) -> bool {
-        let word = (term << 1) | u64::from(refuses);
-        let before = self.word.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |old| (term >= (old >> 1)).then_some(word));
-        before.is_ok_and(|before| before & 1 != word & 1)
+        let decision = (term << 1) | u64::from(refuses);
+        let before =
+            self.decision.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |old| (term >= (old >> 1)).then_some(decision));
+        before.is_ok_and(|before| before & 1 != decision & 1)
     }
 
-    /// The term whose leader refuses new orders.
+    /// The term whose leader rejects new orders, if any.
     pub(crate) fn refused_in(&self) -> Option<u64> {
-        let word = self.word.load(Ordering::Relaxed);
-        (word & 1 == 1).then_some(word >> 1)
+        let decision = self.decision.load(Ordering::Relaxed);
+        (decision & 1 == 1).then_some(decision >> 1)
     }
 }
 
-/// A voter, as its leader knows it.
+/// The leader's view of one voter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Voter {
     pub(crate) node_id: u64,
     pub(crate) is_low: bool,
-    /// It has answered lately; so has the leader.
+    /// The voter has responded recently. Always true for the leader.
     pub(crate) is_heard: bool,
-    /// Log entries that it may lack.
+    /// Log entries that the voter may lack.
     pub(crate) lag: u64,
 }
 
@@ -81,21 +84,23 @@ pub(crate) enum Verdict {
     HandOverTo(u64),
 }
 
-/// What a leader does about new orders, and about its office. One that is silent may be low by the time it is back: those that
-/// answer must have the room. `may_hand_over`: it has not tried lately.
+/// Decides whether the leader accepts new orders, rejects them or transfers leadership.
+///
+/// Only reachable voters count as having space, because an unreachable one may be low by the time
+/// it returns. `may_hand_over` is false shortly after an earlier leadership transfer.
 pub(crate) fn judge(me: u64, voters: &[Voter], may_hand_over: bool) -> Verdict {
     if !voters.iter().any(|voter| voter.is_low) {
         return Verdict::TakeOrders;
     }
-    let with_room: Vec<&Voter> = voters.iter().filter(|voter| voter.is_heard && !voter.is_low).collect();
-    // A majority is more than half of them.
-    if with_room.len() <= voters.len() / 2 {
+    let with_space: Vec<&Voter> = voters.iter().filter(|voter| voter.is_heard && !voter.is_low).collect();
+    // Fewer than a majority have space.
+    if with_space.len() <= voters.len() / 2 {
         return Verdict::RefuseOrders;
     }
-    if with_room.iter().any(|voter| voter.node_id == me) {
+    if with_space.iter().any(|voter| voter.node_id == me) {
         return Verdict::TakeOrders;
     }
-    let able = with_room.iter().filter(|voter| voter.lag <= limits::TRANSFER_LAG_ENTRIES_MAX);
+    let able = with_space.iter().filter(|voter| voter.lag <= limits::TRANSFER_LAG_ENTRIES_MAX);
     match able.min_by_key(|voter| voter.lag) {
         Some(voter) if may_hand_over => Verdict::HandOverTo(voter.node_id),
         _ => Verdict::RefuseOrders,
@@ -113,7 +118,7 @@ mod tests {
         Voter { node_id, is_low, is_heard: true, lag: 0 }
     }
 
-    /// `low` of as many voters as it is long, this node first.
+    /// Builds one voter per element of `low`, this node first.
     fn voters<const N: usize>(low: [bool; N]) -> [Voter; N] {
         let mut node_id = 0;
         low.map(|is_low| {
@@ -123,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn orders_are_taken_as_long_as_a_majority_with_the_leader_has_room() {
+    fn orders_are_accepted_while_a_majority_including_the_leader_has_space() {
         for (low, expected) in [
             ([false, false, false], Verdict::TakeOrders),
             ([false, true, false], Verdict::TakeOrders),
@@ -134,44 +139,44 @@ mod tests {
         ] {
             assert_eq!(judge(ME, &voters(low), true), expected, "{low:?}");
         }
-        assert_eq!(judge(ME, &voters([true]), true), Verdict::RefuseOrders, "who is alone has nobody to hand over to");
+        assert_eq!(judge(ME, &voters([true]), true), Verdict::RefuseOrders, "a single node has no transfer target");
         assert_eq!(judge(ME, &voters([false, true, true, false, false]), true), Verdict::TakeOrders);
-        assert_eq!(judge(ME, &voters([false, true]), true), Verdict::RefuseOrders, "of two, both are the majority");
+        assert_eq!(judge(ME, &voters([false, true]), true), Verdict::RefuseOrders, "a majority of two is both");
     }
 
     #[test]
-    fn a_leader_hands_over_to_one_that_answers_has_room_and_lacks_least() {
+    fn low_leader_transfers_to_the_least_lagging_voter_with_space() {
         let behind = Voter { lag: BEHIND, ..voter(2, false) };
         assert_eq!(judge(ME, &[voter(ME, true), behind, voter(3, false)], true), Verdict::HandOverTo(3));
         let slow = Voter { lag: 5, ..voter(2, false) };
         assert_eq!(judge(ME, &[voter(ME, true), slow, voter(3, false)], true), Verdict::HandOverTo(3));
         let both_behind = [voter(ME, true), behind, Voter { node_id: 3, ..behind }];
         assert_eq!(judge(ME, &both_behind, true), Verdict::RefuseOrders);
-        assert_eq!(judge(ME, &voters([true, false, false]), false), Verdict::RefuseOrders, "it tried a moment ago");
+        assert_eq!(judge(ME, &voters([true, false, false]), false), Verdict::RefuseOrders, "a transfer was tried recently");
     }
 
     #[test]
-    fn who_is_silent_lends_no_room_but_is_missed_only_when_another_is_low() {
+    fn unreachable_voter_matters_only_when_another_is_low() {
         let silent = Voter { is_heard: false, ..voter(2, false) };
         assert_eq!(judge(ME, &[voter(ME, false), silent, voter(3, true)], true), Verdict::RefuseOrders);
         assert_eq!(judge(ME, &[voter(ME, false), silent, voter(3, false)], true), Verdict::TakeOrders);
     }
 
     #[test]
-    fn the_word_of_an_earlier_leader_no_longer_counts() {
+    fn decision_from_an_earlier_term_is_ignored() {
         let disks = LowDisks::default();
         assert_eq!(disks.refused_in(), None);
         assert!(disks.told(5, true));
-        assert!(!disks.told(5, true), "nothing new");
-        assert!(!disks.told(4, false), "of an earlier term");
+        assert!(!disks.told(5, true), "unchanged");
+        assert!(!disks.told(4, false), "earlier term");
         assert_eq!(disks.refused_in(), Some(5));
         assert!(disks.told(6, false));
-        assert!(!disks.told(5, true), "of an earlier term");
+        assert!(!disks.told(5, true), "earlier term");
         assert_eq!(disks.refused_in(), None);
     }
 
     #[test]
-    fn a_peer_is_low_until_it_says_otherwise() {
+    fn peer_stays_low_until_it_reports_otherwise() {
         let disks = LowDisks::default();
         assert!(!disks.peer(2));
         disks.heard(2, true);

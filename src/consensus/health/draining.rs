@@ -7,10 +7,10 @@ use parking_lot::Mutex;
 
 #[derive(Debug, Default)]
 pub(crate) struct Draining {
-    /// Until the operator takes it back, or the process ends.
+    /// Stays set until the operator undoes the drain or the process exits.
     pub(crate) is_drained: AtomicBool,
     pub(crate) is_stopping: AtomicBool,
-    /// What each said with its last answer.
+    /// The state that each peer reported in its last response.
     peers: Mutex<BTreeMap<u64, bool>>,
 }
 

@@ -1,13 +1,16 @@
-//! For how long followers have answered nothing, as their leader knows it.
+//! Leader-side detection of one-way partitions: the time since each follower last responded.
 //!
-//! A link can fail in one direction only. A follower that hears its leader and is not heard by it believes that all is well, and
-//! whatever it sends there waits in vain; only the leader can know. It is the same with one that is heard, together with too few
-//! others to be a majority. So the leader tells with each append for how long it has been of no use to the follower, who takes that
-//! as if it had not heard the leader for as long ([`LeaderHeard`](super::leadership::LeaderHeard)). A leader that does not tell
-//! hears everybody: it is of a version that does not know of it.
+//! A link can fail in one direction only. A follower that receives heartbeats but cannot reach the
+//! leader sees nothing wrong, although every request that it forwards times out. Only the leader
+//! can detect this. The same holds for a follower that reaches a leader which has lost its quorum.
+//! So each append carries how long the leader has been unable to serve that follower, and the
+//! follower treats this like the same time without leader contact
+//! ([`LeaderHeard`](super::leadership::LeaderHeard)). A leader that reports nothing runs a version
+//! without this feature and counts as healthy.
 //!
-//! The word arrives although nothing is answered: openraft sends heartbeats apart from replication, and the next whatever became of
-//! the last (`heartbeats_arrive_although_none_is_answered`).
+//! The report arrives even if no response does: openraft sends heartbeats separately from
+//! replication, and sends each one regardless of the previous one's outcome.
+//! `tests/transport/heartbeats.rs` checks this.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -23,9 +26,9 @@ use parking_lot::Mutex;
 use crate::consensus::types::TypeConfig;
 
 pub(crate) struct Unanswered<RT: AsyncRuntime> {
-    /// By peer: the first message since its last answer.
+    /// For each peer, the first message sent since its last response.
     first: Mutex<BTreeMap<u64, Sent<RT>>>,
-    /// Who has a vote. Consensus begins after this.
+    /// Source of the voter set. It is set later, because Raft starts after this struct is created.
     metrics: OnceLock<WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>>,
 }
 
@@ -41,14 +44,14 @@ impl<RT: AsyncRuntime> Default for Unanswered<RT> {
 }
 
 impl<RT: AsyncRuntime> Unanswered<RT> {
-    /// From now on the voters are those of `metrics`.
+    /// Starts reading the voter set from `metrics`.
     pub(crate) fn follow(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
         let is_first = self.metrics.set(metrics).is_ok();
-        debug_assert!(is_first, "a node has one consensus");
+        debug_assert!(is_first, "a node has only one Raft instance");
     }
 
-    /// A message goes to `peer`, from the leader of `term`: for how long it, or more voters than a leader can do without, have
-    /// answered none. A new leader has sent none before.
+    /// Records that the leader of `term` sends a message to `peer`. Returns how long that peer or
+    /// the quorum has been silent, whichever is longer. Each term starts from zero.
     pub(crate) fn sent(&self, peer: u64, term: u64) -> Duration {
         let sent = || Sent { term, at: TypeConfig::<RT>::now() };
         let mut first = self.first.lock();
@@ -67,7 +70,7 @@ impl<RT: AsyncRuntime> Unanswered<RT> {
         self.first.lock().remove(&peer);
     }
 
-    /// While the voters are being changed, a majority of the old and one of the new are needed.
+    /// A joint configuration needs a quorum of both the old and the new voters.
     fn of_majorities(&self, silence: impl Fn(&u64) -> Duration) -> Duration {
         let Some(metrics) = self.metrics.get() else { return Duration::ZERO };
         let membership = metrics.borrow_watched().membership_config.clone();
@@ -76,7 +79,8 @@ impl<RT: AsyncRuntime> Unanswered<RT> {
     }
 }
 
-/// The longest silence in the majority that was heard last. The leader is one of them, and never silent.
+/// Returns the longest silence within the quorum that responded most recently. The leader is one of
+/// the voters and is never silent.
 fn of_majority(mut silences: Vec<Duration>) -> Duration {
     silences.sort_unstable();
     silences.get(silences.len() / 2).copied().unwrap_or_default()
@@ -91,7 +95,7 @@ mod tests {
     const HEARTBEAT: Duration = Duration::from_millis(30);
 
     #[test]
-    fn a_majority_is_silent_for_as_long_as_the_last_that_it_needs() {
+    fn quorum_is_as_silent_as_its_slowest_member() {
         for (silences, expected) in [
             (&[0][..], 0),
             (&[0, 7], 7),
@@ -107,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_counts_from_the_first_message_that_is_not_answered() {
+    fn silence_starts_at_the_first_unanswered_message() {
         SimRuntime::with_seed(0).block_on(async {
             let unanswered = Unanswered::<SimRuntime>::default();
             for silence in [0, 1, 2] {
@@ -117,12 +121,12 @@ mod tests {
             }
             unanswered.answered(2);
             SimRuntime::sleep(HEARTBEAT).await;
-            assert_eq!(unanswered.sent(2, 5), Duration::ZERO, "nothing was sent since it answered");
+            assert_eq!(unanswered.sent(2, 5), Duration::ZERO, "nothing was sent since its response");
         });
     }
 
     #[test]
-    fn a_new_leader_does_not_count_what_was_not_answered_in_an_earlier_term() {
+    fn silence_restarts_in_a_new_term() {
         SimRuntime::with_seed(0).block_on(async {
             let unanswered = Unanswered::<SimRuntime>::default();
             unanswered.sent(2, 5);

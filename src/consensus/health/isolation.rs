@@ -1,10 +1,15 @@
-//! Whether this node is cut off: for longer than elections take it has heard no leader, or none that hears it and a majority; as
-//! leader, it has heard no majority. Its callers are told at once, to go elsewhere, and do not wait for one: those who come ask here,
-//! those who wait already are told by [`watch`].
+//! Isolation detection, so that a partitioned node fails fast.
 //!
-//! A follower that hears the same leader again is held down for as long as a cut takes to be found out, as routers do with a route
-//! that flaps: whoever came in the moments between two cuts would wait for the second one to show. Two short silences
-//! in a row count as a cut, also where they were stalls of a process: it costs callers an attempt at another node.
+//! A follower is isolated when, for longer than an election takes, it has had no contact with a
+//! leader that reaches both it and a quorum. A leader is isolated when it has had no contact with a
+//! quorum for that long. An isolated node rejects requests at once, so that clients try another
+//! node instead of waiting for a leader. New requests check here; requests that already wait are
+//! aborted by [`CutOff::watch`].
+//!
+//! A follower that regains contact with the same leader stays in hold-down for as long as detection
+//! takes, like a flapping route in a router. Otherwise a request admitted between two partitions
+//! would wait until the second one is detected. Two short silences in a row count as one partition,
+//! even if they were process stalls; that costs a client one retry on another node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,62 +28,68 @@ use crate::limits;
 
 pub(crate) struct CutOff<RT: AsyncRuntime> {
     metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
-    leader_heard: Arc<LeaderHeard<RT>>,
-    /// Half of it until it is noticed, half from then on.
-    patience: Duration,
-    noticed: Mutex<Option<Noticed<RT>>>,
+    leader_contact: Arc<LeaderHeard<RT>>,
+    /// Half of the detection time. An outage is noticed after one half without contact, and counts
+    /// as isolation after the second half.
+    half_timeout: Duration,
+    outage: Mutex<Option<Noticed<RT>>>,
 }
 
-/// As far as callers have asked. (Who led, or has only just heard of its cluster, has not heard a leader for long and need not be
-/// cut off: the time counts from the first who asked in vain.)
+/// A period without leader contact, as observed by requests.
+///
+/// It starts at the first request that finds no leader, not at the last contact: a former leader or
+/// a newly joined node has had no leader contact for a long time without being isolated.
 struct Noticed<RT: AsyncRuntime> {
     since: InstantOf<TypeConfig<RT>>,
     last: InstantOf<TypeConfig<RT>>,
-    /// When it began.
+    /// The term in which the outage began.
     term: u64,
 }
 
 impl<RT: AsyncRuntime> CutOff<RT> {
     pub(crate) fn new(
         metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
-        leader_heard: Arc<LeaderHeard<RT>>,
+        leader_contact: Arc<LeaderHeard<RT>>,
         election_timeout_max: Duration,
     ) -> Self {
-        let patience = limits::CUT_OFF_AFTER_ELECTIONS / 2 * election_timeout_max;
-        Self { metrics, leader_heard, patience, noticed: Mutex::default() }
+        let half_timeout = limits::CUT_OFF_AFTER_ELECTIONS / 2 * election_timeout_max;
+        Self { metrics, leader_contact, half_timeout, outage: Mutex::default() }
     }
 
-    /// What was noticed is over then, unless it is the same leader that this node was cut off from, or has only just missed: behind
-    /// a link that flaps, the next silence is the same cut. Callers would wait for it to be found out anew each time, or never.
+    /// Whether this node is in contact with a leader or, as leader, with a quorum.
+    ///
+    /// Contact ends the outage, unless it is with the same leader that this node was isolated from
+    /// or lost only briefly. On a flapping link the next silence belongs to the same outage.
+    /// Otherwise requests would wait for detection each time, or it would never happen.
     fn hears(&self) -> bool {
         let (leads, term) = {
             let metrics = self.metrics.borrow_watched();
-            (hears_a_majority(&metrics, self.patience), metrics.current_term)
+            (hears_a_majority(&metrics, self.half_timeout), metrics.current_term)
         };
-        let hears = leads || self.leader_heard.within(self.patience);
-        if hears {
+        let has_contact = leads || self.leader_contact.within(self.half_timeout);
+        if has_contact {
             let may_flap =
-                |noticed: &Noticed<RT>| !leads && noticed.term == term && (self.was_cut(noticed) || self.is_fresh(noticed));
-            self.noticed().take_if(|noticed| !may_flap(noticed));
+                |outage: &Noticed<RT>| !leads && outage.term == term && (self.was_cut(outage) || self.is_fresh(outage));
+            self.outage().take_if(|outage| !may_flap(outage));
         }
-        hears
+        has_contact
     }
 
-    fn was_cut(&self, noticed: &Noticed<RT>) -> bool {
-        noticed.last > noticed.since + self.patience
+    fn was_cut(&self, outage: &Noticed<RT>) -> bool {
+        outage.last > outage.since + self.half_timeout
     }
 
-    /// The leader has been heard again for less long than a cut takes to be found out.
-    fn is_fresh(&self, noticed: &Noticed<RT>) -> bool {
-        noticed.last.elapsed() < 2 * self.patience
+    /// Whether contact was regained less than the detection time ago.
+    fn is_fresh(&self, outage: &Noticed<RT>) -> bool {
+        outage.last.elapsed() < 2 * self.half_timeout
     }
 
-    fn noticed(&self) -> MutexGuard<'_, Option<Noticed<RT>>> {
-        self.noticed.lock()
+    fn outage(&self) -> MutexGuard<'_, Option<Noticed<RT>>> {
+        self.outage.lock()
     }
 
     pub(crate) fn is_held_down(&self) -> bool {
-        self.noticed().as_ref().is_some_and(|noticed| self.was_cut(noticed) && self.is_fresh(noticed))
+        self.outage().as_ref().is_some_and(|outage| self.was_cut(outage) && self.is_fresh(outage))
     }
 
     pub(crate) fn is_so(&self) -> bool {
@@ -86,25 +97,27 @@ impl<RT: AsyncRuntime> CutOff<RT> {
             return self.is_held_down();
         }
         let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
-        let mut noticed = self.noticed();
-        // One that nobody noticed for as long as a call waits may have been two.
-        let is_one = |noticed: &&Noticed<RT>| noticed.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_fresh(noticed);
-        let (since, term) = noticed.as_ref().filter(is_one).map_or((now, term), |noticed| (noticed.since, noticed.term));
-        *noticed = Some(Noticed { since, last: now, term });
-        since.elapsed() > self.patience
+        let mut outage = self.outage();
+        // If no request saw the outage for a whole request deadline, this may be a separate one.
+        let is_same_outage =
+            |outage: &&Noticed<RT>| outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_fresh(outage);
+        let (since, term) = outage.as_ref().filter(is_same_outage).map_or((now, term), |outage| (outage.since, outage.term));
+        *outage = Some(Noticed { since, last: now, term });
+        since.elapsed() > self.half_timeout
     }
 
-    /// Has those who wait turned away. Looks also while nobody does: who asked in vain in one election, and next in another, asked in two.
+    /// Aborts waiting requests while this node is isolated. It checks for contact even when no
+    /// request waits, so that failures in two separate elections do not count as one long outage.
     pub(crate) async fn watch(
         self: Arc<Self>,
-        is_waited_for: impl Fn() -> bool + Send,
-        turn_away: impl Fn() + Send,
+        has_waiters: impl Fn() -> bool + Send,
+        abort_waiters: impl Fn() + Send,
         stopped: Arc<AtomicBool>,
     ) {
         while !stopped.load(Ordering::Acquire) {
-            TypeConfig::<RT>::sleep(self.patience / 4).await;
-            if !self.hears() && is_waited_for() && self.is_so() {
-                turn_away();
+            TypeConfig::<RT>::sleep(self.half_timeout / 4).await;
+            if !self.hears() && has_waiters() && self.is_so() {
+                abort_waiters();
             }
         }
     }

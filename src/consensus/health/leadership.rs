@@ -1,4 +1,4 @@
-//! Who leads, as far as this node knows, and where everybody is.
+//! This node's view of the current leader, the members' addresses and recent contact.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ impl<RT: AsyncRuntime> Leadership<RT> {
     pub(crate) fn current(&self) -> Option<(u64, u64)> {
         let metrics = self.metrics.borrow_watched();
         let leader = metrics.current_leader?;
-        // A node can know its own vote as leader for a moment after it stepped down.
+        // A node's vote can still name it as leader for a moment after it steps down.
         if leader == metrics.id && metrics.state != ServerState::Leader {
             return None;
         }
@@ -42,7 +42,8 @@ impl<RT: AsyncRuntime> Leadership<RT> {
         self.current().map(|(leader, _)| leader)
     }
 
-    /// Where a call that was not done for this reason may find help: not at a leader that cannot lead.
+    /// The leader to suggest to a client whose request failed for `reason`. A leader without a
+    /// quorum is not suggested.
     pub(crate) fn worth_asking(&self, reason: RetryReason) -> Option<u64> {
         self.leader().filter(|_| reason != RetryReason::NoLeader)
     }
@@ -51,7 +52,7 @@ impl<RT: AsyncRuntime> Leadership<RT> {
         self.metrics.borrow_watched().id == node_id
     }
 
-    /// The term in which this node leads.
+    /// The current term, if this node is the leader.
     pub(crate) fn my_term(&self) -> Option<u64> {
         self.current().filter(|(leader, _)| self.is_me(*leader)).map(|(_, term)| term)
     }
@@ -60,17 +61,17 @@ impl<RT: AsyncRuntime> Leadership<RT> {
         self.metrics.borrow_watched().membership_config.get_node(&node_id).cloned()
     }
 
-    /// Something may have changed since the last call. False: consensus has stopped.
+    /// Waits for a possible change since the last call. Returns false if Raft has stopped.
     pub(crate) async fn changed(&mut self) -> bool {
         self.metrics.changed().await.is_ok()
     }
 
-    /// Returns when `leader` no longer leads in `term`, or consensus has stopped.
+    /// Waits until `leader` is no longer the leader of `term`, or Raft has stopped.
     pub(crate) async fn lost(mut self, leader: u64, term: u64) {
         while self.current() == Some((leader, term)) && self.changed().await {}
     }
 
-    /// Returns when the leader is another one than `known`. False: consensus has stopped, there will be none.
+    /// Waits until the leader differs from `known`. Returns false if Raft has stopped.
     pub(crate) async fn other_than(mut self, known: Option<u64>) -> bool {
         while self.leader() == known {
             if !self.changed().await {
@@ -81,22 +82,22 @@ impl<RT: AsyncRuntime> Leadership<RT> {
     }
 }
 
-/// As leader: a majority has answered within this time.
+/// Whether this node is the leader and a quorum has responded within `within`.
 pub(crate) fn hears_a_majority<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, within: Duration) -> bool {
     if metrics.state != ServerState::Leader {
         return false;
     }
-    // openraft counts a leader's own voice only together with another's.
+    // openraft records a quorum acknowledgement only when another voter responds.
     let is_alone = metrics.membership_config.membership().voter_ids().eq([metrics.id]);
     is_alone || metrics.last_quorum_acked.is_some_and(|acked| acked.elapsed() <= within)
 }
 
-/// As leader: that member has answered a heartbeat within this time.
+/// On the leader: whether the member has acknowledged a heartbeat within `within`.
 pub(crate) fn has_answered<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, node_id: u64, within: Duration) -> bool {
     last_answer(metrics, node_id).is_some_and(|last| last.elapsed() <= within)
 }
 
-/// As leader: when the last heartbeat was sent that this member has answered.
+/// On the leader: the send time of the last heartbeat that the member acknowledged.
 pub(crate) fn last_answer<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     node_id: u64,
@@ -104,8 +105,8 @@ pub(crate) fn last_answer<RT: AsyncRuntime>(
     metrics.heartbeat.as_ref()?.get(&node_id)?.map(|last| *last)
 }
 
-/// When a leader was last heard, and followed, here: openraft knows it, and does not tell. And for how long that leader had then
-/// heard nothing of this node, or of a majority.
+/// The last time this node accepted an append from a leader (openraft does not expose it), and how
+/// long that leader had then been without a response from this node or from a quorum.
 pub(crate) struct LeaderHeard<RT: AsyncRuntime>(Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>);
 
 impl<RT: AsyncRuntime> Default for LeaderHeard<RT> {
@@ -119,7 +120,8 @@ impl<RT: AsyncRuntime> LeaderHeard<RT> {
         *self.0.lock() = Some((TypeConfig::<RT>::now(), unanswered));
     }
 
-    /// Each has heard the other: otherwise the leader is of no use to this node's callers.
+    /// Whether there was contact in both directions within `duration`. With one direction only, the
+    /// leader cannot serve this node's clients.
     pub(crate) fn within(&self, duration: Duration) -> bool {
         let heard = self.0.lock();
         heard.is_some_and(|(at, unanswered)| at.elapsed() <= duration && unanswered <= duration)

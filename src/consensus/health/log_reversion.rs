@@ -1,8 +1,13 @@
-//! A follower whose log has gone back: it was started on an older copy of its disk, or its disk lies about syncs.
+//! Detection of log reversion: a follower has lost entries that it acknowledged.
 //!
-//! It cannot know that, and would vote for a candidate that lacks what was committed with its help. Its leader knows what it has
-//! acknowledged, and tells with each append; who then lacks any of that ends. The leader's consensus never hears of the conflict, which
-//! openraft takes for impossible. A leader that was elected while the follower was away knows nothing, and fills its log up.
+//! This happens when a node starts on an older copy of its disk, or when its disk lies about syncs.
+//! The follower cannot detect it alone, and could vote for a candidate that lacks entries committed
+//! with its acknowledgement. So the leader sends the follower's match index with each append, and a
+//! follower that lacks any entry up to that index exits. The conflict never reaches the leader's
+//! openraft, which assumes that it cannot happen.
+//!
+//! Limitation: a leader elected while the follower was down knows no match index for it, and simply
+//! replicates the missing entries.
 
 use std::collections::BTreeMap;
 
@@ -10,29 +15,33 @@ use parking_lot::Mutex;
 
 use crate::storage::StorageError;
 
-/// By peer: a term in which this node led, and the peer's match index in it.
+/// For each peer, a term in which this node was the leader, and the peer's match index in that
+/// term.
 #[derive(Default)]
 pub(crate) struct MatchIndexes(Mutex<BTreeMap<u64, (u64, Option<u64>)>>);
 
 impl MatchIndexes {
-    /// openraft's heartbeats follow the last entry that the peer has acknowledged.
+    /// Records the match index from a heartbeat: openraft sets a heartbeat's previous entry to the
+    /// last one that the peer has acknowledged.
     pub(crate) fn heartbeat(&self, peer: u64, term: u64, previous: Option<u64>) {
         self.0.lock().insert(peer, (term, previous));
     }
 
-    /// What was acknowledged in another term may have been overwritten since.
+    /// The peer's match index in `term`. Entries acknowledged in another term may have been
+    /// overwritten since.
     pub(crate) fn of(&self, peer: u64, term: u64) -> Option<u64> {
         let known = self.0.lock();
         known.get(&peer).filter(|(of_term, _)| *of_term == term)?.1
     }
 }
 
-/// Of a follower that lacks the leader's entry at `conflict`, after it was told its `match_index`.
+/// Returns an error if a follower that lacks the leader's entry at `conflict` had already
+/// acknowledged it, according to the leader's `match_index`.
 pub(crate) fn reverted(conflict: u64, match_index: Option<u64>) -> Option<StorageError> {
     let acknowledged = match_index.filter(|index| conflict <= *index)?;
     Some(StorageError::Unusable(format!(
-        "this node has acknowledged the log up to {acknowledged}, and lacks entry {conflict}: its data directory is an older copy, or its \
-         disk has lost what was synced"
+        "this node acknowledged the log up to index {acknowledged} but lacks entry {conflict}: \
+         its data directory is an older copy, or its disk lost synced writes"
     )))
 }
 
@@ -41,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_lacks_what_it_acknowledged_in_this_term_has_gone_back() {
+    fn reversion_needs_a_missing_entry_acknowledged_in_this_term() {
         let known = MatchIndexes::default();
         known.heartbeat(2, 5, Some(40));
         let has_gone_back = |peer, term, conflict| reverted(conflict, known.of(peer, term)).is_some();

@@ -1,4 +1,4 @@
-//! What operators ask of a node: to make a cluster, to move leadership, to build a snapshot, to hand out the log.
+//! Operator commands: cluster initialisation, leadership transfer, snapshots and log export.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +27,7 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// Makes a cluster of `members`, this node among them. Once, on one node.
+    /// Initialises a cluster of `members`, which must include this node. Call it once, on one node.
     ///
     /// # Errors
     /// See [`InitError`].
@@ -37,7 +37,7 @@ where
             let node_id = member.node_id;
             let member = Member { peer_address: member.peer_address, client_address: member.client_address };
             if node_id == 0 || voters.insert(node_id, member).is_some() {
-                return Err(InitError::Members(format!("node id {node_id} is not acceptable, or named twice")));
+                return Err(InitError::Members(format!("node id {node_id} is invalid or listed twice")));
             }
         }
         self.inner.raft.initialize(voters).await.map_err(|error| match error {
@@ -51,7 +51,8 @@ where
         Leadership::new(self.inner.raft.server_metrics())
     }
 
-    /// Hands leadership to `to`, or to the voter that is furthest; answers with the new leader when it has really moved.
+    /// Transfers leadership to `to`, or to the most up-to-date voter. Returns the new leader once
+    /// it has taken over.
     ///
     /// # Errors
     /// See [`TransferError`].
@@ -63,10 +64,11 @@ where
         let target = self.caught_up_voter(to, deadline).await?;
         let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| TransferError::Stopped(fatal.to_string());
         self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
-        tracing::info!(event = "hand_over_begun", term, to = target, "this leader has asked another node to take over");
-        // From here on this node refuses writes and sends no heartbeats, and openraft takes neither back. The target's election
-        // ends it; if that does not come, the silence does: the others' leases run out, and one of them, or this node again,
-        // is elected. How long that takes: the simulation's `a_lost_transfer_stalls_no_longer_than_a_dead_leader`.
+        tracing::info!(event = "hand_over_begun", term, to = target, "leadership transfer started");
+        // From here on this node rejects writes and sends no heartbeats, and openraft cannot undo
+        // that within the term. Normally the target wins an election. If it does not, the
+        // followers' leases expire and they elect a leader, possibly this node again. The
+        // simulation test `lost_transfer_stalls_no_longer_than_a_dead_leader` bounds the pause.
         loop {
             let leadership = self.leadership();
             match leadership.current() {
@@ -86,7 +88,8 @@ where
         }
     }
 
-    /// Waits until `to`, or some other voter, lacks next to nothing: a transfer to a node that is behind stalls all writes.
+    /// Waits until `to`, or any other voter, is nearly caught up. A transfer to a lagging node
+    /// would stall all writes.
     async fn caught_up_voter(&self, to: Option<u64>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, TransferError> {
         let me = self.inner.settings.node_id;
         loop {
@@ -109,8 +112,9 @@ where
         }
     }
 
-    /// As leader: the best of the other voters that are wanted, answer, and lack next to nothing. (Where nothing is written, a dead
-    /// node lacks nothing.)
+    /// On the leader: picks the best transfer target among the other voters that satisfy
+    /// `is_wanted`, are reachable and are nearly caught up. Lag alone is not enough: in an idle
+    /// cluster a dead node has none.
     pub(crate) fn successor(&self, status: &NodeStatus, is_wanted: impl Fn(&MemberStatus) -> bool) -> Option<u64> {
         let last = status.last_log_index.unwrap_or(0);
         let can_lead = |member: &&MemberStatus| {
@@ -123,12 +127,12 @@ where
         wanted.max_by_key(|member| (self.would_stay(member), member.matched, answered(member))).map(|member| member.node_id)
     }
 
-    /// Any other would hand the office on at once.
+    /// Whether the member would keep leadership instead of transferring it again at once.
     pub(crate) fn would_stay(&self, member: &MemberStatus) -> bool {
         member.disk_low != Some(true) && member.ledger_differs.is_none() && !self.inner.draining.peer(member.node_id)
     }
 
-    /// Builds a snapshot of what is applied now, and answers with its log index.
+    /// Builds a snapshot of the currently applied state and returns its log index.
     ///
     /// # Errors
     /// See [`SnapshotError`].
@@ -141,7 +145,7 @@ where
             {
                 return Ok(snapshot.index);
             }
-            // Again and again: openraft ignores it while another one is being built.
+            // Trigger repeatedly: openraft ignores the trigger while it builds another snapshot.
             self.inner.raft.trigger().snapshot().await.map_err(|fatal| SnapshotError::Stopped(fatal.to_string()))?;
             let mut changes = self.status_changes();
             let until = deadline.min(TypeConfig::<RT>::now() + limits::SNAPSHOT_TRIGGER_INTERVAL);
@@ -159,7 +163,8 @@ where
         }
     }
 
-    /// Up to `max` applied entries from `from_index` on; empty if none are applied there yet.
+    /// Returns up to `max` applied entries starting at `from_index`; none if that entry is not
+    /// applied yet.
     ///
     /// # Errors
     /// The log was purged past `from_index`, or cannot be read.
@@ -175,7 +180,7 @@ where
             }
             let entries = match self.inner.log.read_some(next..end, limits::APPEND_BYTES_MAX).await {
                 Ok(entries) => entries,
-                // Purged while we read.
+                // The entries were purged during the read.
                 Err(_) if next < self.inner.log.first_index() => continue,
                 Err(error) => return Err(error.into()),
             };

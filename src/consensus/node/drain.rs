@@ -1,10 +1,13 @@
-//! Nodes that are to be stopped: who they are, and that none of them leads.
+//! Draining a node before a planned stop, and moving leadership off it.
 //!
-//! A drained node votes, keeps the log, and answers whoever still calls it, so that nothing in flight is cut short; it is not ready,
-//! which sends new calls elsewhere. It tells the leader with each answer to an append, and an orderly hand-over passes it by. It may
-//! still win an election, or be handed the office by a leader in trouble with its disk or its ledger: then it hands over again.
+//! A drained node still votes, replicates the log and serves requests, so nothing in flight is cut
+//! short. It reports itself as not ready, which sends new requests elsewhere. Its append responses
+//! tell the leader that it is draining, so a planned leadership transfer avoids it. It can still
+//! win an election, or be chosen by a leader with a disk or ledger problem; it then transfers
+//! leadership again.
 //!
-//! Left to others: the hand-over of a stop, which takes any successor and ends in time (`operations::node::stop`).
+//! The transfer at shutdown, which accepts any successor and has a deadline, is in
+//! `operations::node::stop`.
 
 use std::sync::atomic::Ordering;
 
@@ -26,19 +29,21 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// Drains this node, or takes that back. A leader hands over soon after, if a voter can take over that will stay.
+    /// Drains this node, or undoes that. A drained leader soon transfers leadership, provided that
+    /// some voter would keep it.
     pub fn set_drained(&self, drained: bool) {
         if self.inner.draining.is_drained.swap(drained, Ordering::Relaxed) != drained {
-            tracing::info!(event = "drain_set", drained, "an operator has drained this node, or taken that back");
+            tracing::info!(event = "drain_set", drained, "an operator changed this node's drain state");
         }
     }
 
-    /// This node is about to stop, which nothing takes back. Calls go on working: they go to whoever leads.
+    /// Marks this node as stopping, irreversibly. It still serves requests by passing them to the
+    /// leader.
     pub fn begin_stop(&self) {
         self.inner.draining.is_stopping.store(true, Ordering::Relaxed);
     }
 
-    /// Until its stop begins.
+    /// Transfers leadership whenever this node is a drained leader. Runs until shutdown begins.
     pub(crate) async fn hand_over_while_drained(self) {
         let Draining { is_drained, is_stopping, .. } = &*self.inner.draining;
         while !is_stopping.load(Ordering::Relaxed) {
@@ -46,8 +51,8 @@ where
                 && let Some(to) = self.successor(&self.status(), |member| self.would_stay(member))
             {
                 match self.transfer_leader(Some(to), limits::HAND_OVER_TRY_WITHIN).await {
-                    Ok(leader) => tracing::info!(event = "leadership_handed_over", leader, "another node leads"),
-                    Err(error) => tracing::warn!(event = "hand_over_failed", %error, "leadership has not moved"),
+                    Ok(leader) => tracing::info!(event = "leadership_handed_over", leader, "leadership transferred"),
+                    Err(error) => tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed"),
                 }
             }
             TypeConfig::<RT>::sleep(limits::DRAIN_LOOK_INTERVAL).await;

@@ -1,8 +1,10 @@
-//! Who is a member, changed by the leader: one change at a time, each to its end.
+//! Membership changes on the leader: one at a time, each run to completion.
 //!
-//! Two things keep changes apart. On the leader, one is under way at a time, and runs to its end whatever becomes of its caller,
-//! because its second half must follow its first. Across leaders, openraft is told the membership that the decision rests on, and
-//! refuses when it is another one by then. A leader that dies half-way leaves a joint configuration: see [`crate::consensus::members`].
+//! Two mechanisms serialise the changes. On one leader, only one change is in flight, and it
+//! completes even if its caller goes away, because the joint configuration must be followed by the
+//! final one. Across leaders, each change carries the membership that it was planned against as a
+//! precondition, which openraft checks. A leader that dies half-way leaves a joint configuration:
+//! see [`crate::consensus::members`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,13 +31,13 @@ use crate::storage::{CommandBatch, LedgerStore, LogStore};
 
 type Changes = ChangeMembers<u64, Member>;
 
-/// While it lives, no other change begins on this node.
+/// Guard that keeps other membership changes from starting on this node.
 struct Changing(Arc<AtomicBool>);
 
 impl Changing {
     fn begin(flag: &Arc<AtomicBool>) -> Result<Self, MemberError> {
         match flag.swap(true, Ordering::AcqRel) {
-            true => Err(MemberError::InProgress("another call's: it ends by itself, try again then".to_owned())),
+            true => Err(MemberError::InProgress("another request started it; retry when it has finished".to_owned())),
             false => Ok(Self(flag.clone())),
         }
     }
@@ -55,12 +57,12 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// On the leader: makes the change, or finds it made, or with `dry_run` says what it would do. One that was begun is finished,
-    /// also when the caller waits no more.
+    /// On the leader: makes the change, unless it has already been made. With `dry_run`, only
+    /// returns the plan. A change that has started completes even if the caller stops waiting.
     ///
     /// # Errors
-    /// See [`MemberError`]. A leader that would be removed hands over first, and answers [`MemberError::NotLeader`]: the new one
-    /// is to be asked.
+    /// See [`MemberError`]. A leader that the change would remove first transfers leadership and
+    /// returns [`MemberError::NotLeader`]; repeat the request on the new leader.
     pub async fn change_members(
         &self,
         change: MemberChange,
@@ -68,13 +70,13 @@ where
         within: Duration,
     ) -> Result<MemberPlan, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        // Who has just taken office has heard nobody yet, and knows of nobody's log.
-        let news_by = deadline.min(TypeConfig::<RT>::now() + self.heard_within());
+        // A new leader has no responses or match indexes yet, so give the members time to respond.
+        let contact_deadline = deadline.min(TypeConfig::<RT>::now() + self.heard_within());
         let (plan, facts, at) = loop {
             let (facts, at) = self.settled_members(deadline).await?;
             match facts.plan(change) {
                 Ok(plan) => break (plan, facts, at),
-                Err(error) if error.may_be_for_want_of_news() && TypeConfig::<RT>::now() < news_by => {
+                Err(error) if error.may_be_for_want_of_news() && TypeConfig::<RT>::now() < contact_deadline => {
                     TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
                 }
                 Err(error) => return Err(error),
@@ -90,7 +92,7 @@ where
         Ok(plan)
     }
 
-    /// On the leader: lets whoever knows the token's secret make one node a member. The same again is no change.
+    /// On the leader: issues a join token, whose secret admits one node. Idempotent.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -110,8 +112,8 @@ where
         }
     }
 
-    /// On the leader: makes the node that presents the token a learner, and tells its id, minted in the log. The same node again
-    /// is told the same id.
+    /// On the leader: adds the node that presents the token as a learner, and returns the id that
+    /// the log assigned to it. A repeated request from the same node returns the same id.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -124,23 +126,26 @@ where
         within: Duration,
     ) -> Result<u64, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        // What an earlier leader has answered is applied here from now on.
+        // Apply everything that earlier leaders acknowledged before reading the tokens.
         self.inner.reads.catch_up(deadline).await.map_err(|error| self.unread(&error))?;
         let known = self.inner.ledger.meta().cluster.tokens.get(&token).copied();
-        // blake3 compares in constant time. Whether the token or its secret is wrong is nobody's business who has neither.
+        // blake3 compares in constant time. An unknown token and a wrong secret get the same error,
+        // so that the caller learns nothing about either.
         let is_genuine = |token: &Token| blake3::Hash::from_bytes(token.secret) == blake3::hash(secret);
         known.filter(is_genuine).ok_or(ClusterRefusal::TokenUnknown)?;
         let (facts, _) = self.settled_members(deadline).await?;
         let learners = facts.members.len() - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
         if learners >= limits::LEARNERS_MAX && known.is_some_and(|token| token.admitted.is_none()) {
-            let message = format!("{learners} learners wait to be promoted or removed, at most {} may", limits::LEARNERS_MAX);
+            let message =
+                format!("there are {learners} learners and the limit is {}: promote or remove one", limits::LEARNERS_MAX);
             return Err(MemberError::Full(message));
         }
         if known.is_some_and(|token| token.admitted.is_none()) {
             self.propose_to_cluster(ClusterCommand::AdmitNode { token, joiner }, deadline).await?;
         }
         let (facts, at) = self.settled_members(deadline).await?;
-        // A token ends with its node: what it says is good for the membership that the ledger has come to.
+        // Removing a node revokes its token, so read the token only once this membership is
+        // applied.
         self.until_applied(at, deadline).await?;
         let node_id = match self.inner.ledger.meta().cluster.tokens.get(&token).map(|token| token.admitted) {
             Some(Some(admitted)) if admitted.joiner == joiner => admitted.node_id,
@@ -152,13 +157,14 @@ where
             let is_at = |member: &crate::consensus::api::MemberStatus| {
                 member.peer_address == addresses.peer_address && member.client_address == addresses.client_address
             };
-            // A copy of the directory that asked first would be told the same id at another place.
+            // Otherwise a copy of the joiner's data directory would get the same id at another
+            // address.
             let is_the_same = self.status().members.iter().any(|member| member.node_id == node_id && is_at(member));
             return if is_the_same { Ok(node_id) } else { Err(ClusterRefusal::TokenUsed.into()) };
         }
         if facts.is_joint() {
-            // Adding a node would end it, with nobody having asked for that.
-            return Err(MemberError::InProgress("one was left half done: `stampede member list` shows it".to_owned()));
+            // Adding a node would complete the unfinished change as a side effect.
+            return Err(MemberError::InProgress("it was left unfinished: `stampede member list` shows it".to_owned()));
         }
         let MemberNode { peer_address, client_address, .. } = addresses;
         let member = Member { peer_address, client_address };
@@ -166,7 +172,7 @@ where
         Ok(node_id)
     }
 
-    /// Whether this id was a member's and is none's any more, as far as this node has applied the log.
+    /// Whether the node with this id was removed, according to the applied log.
     #[must_use]
     pub fn was_removed(&self, node_id: u64) -> bool {
         let meta = self.inner.ledger.meta();
@@ -184,19 +190,19 @@ where
         Ok(())
     }
 
-    /// Who was heard so long ago at most answers.
+    /// A member that responded within this time counts as reachable.
     fn heard_within(&self) -> Duration {
         limits::MEMBER_HEARD_WITHIN.max(2 * self.inner.settings.election_timeout_max)
     }
 
-    /// What a decision may rest on: a membership that is committed, and the entry that it stands in.
+    /// Waits for a committed membership to plan against, and returns it with its log id.
     async fn settled_members(&self, deadline: InstantOf<TypeConfig<RT>>) -> Result<(MemberFacts, Option<LogId>), MemberError> {
         loop {
             if let Some(settled) = self.members_if_settled()? {
                 return Ok(settled);
             }
             if TypeConfig::<RT>::now() >= deadline {
-                return Err(MemberError::InProgress("the last one is on no majority yet".to_owned()));
+                return Err(MemberError::InProgress("the previous change is not committed yet".to_owned()));
             }
             TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
         }
@@ -234,7 +240,7 @@ where
             voter_sets: membership.get_joint_config().clone(),
             members,
             heard: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
-            odd: self.inner.ledgers.odd(),
+            diverged: self.inner.ledgers.diverged(),
             lag: lag.collect(),
             next_node_id,
         };
@@ -248,18 +254,22 @@ where
         let candidates = status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
         let Some(to) = candidates.max_by_key(|member| (self.would_stay(member), member.matched)).map(|member| member.node_id)
         else {
-            return MemberError::QuorumAtRisk(format!("{} leaves no present voter to lead, {}", plan.change, plan.after));
+            return MemberError::QuorumAtRisk(format!(
+                "{} leaves no current voter that could take over leadership: {}",
+                plan.change, plan.after
+            ));
         };
         let within = deadline.saturating_duration_since(TypeConfig::<RT>::now());
         match self.transfer_leader(Some(to), within.min(limits::HAND_OVER_TRY_WITHIN)).await {
             Ok(leader) => MemberError::NotLeader { leader: Some(leader) },
             Err(crate::consensus::api::TransferError::Stopped(reason)) => MemberError::Stopped(reason),
-            // Nothing was changed but, perhaps, who leads.
+            // The membership is unchanged, but the leader may have changed.
             Err(_) => MemberError::NotLeader { leader: None },
         }
     }
 
-    /// Runs to its end whether the caller waits or not: the second half must follow the first.
+    /// Proposes the change in its own task, so that it leaves the joint configuration even if the
+    /// caller stops waiting.
     async fn propose_members(
         &self,
         changes: Changes,
@@ -269,10 +279,10 @@ where
         let changing = Changing::begin(&self.inner.changing_members)?;
         let raft = self.inner.raft.clone();
         let (done, is_done) = oneshot::channel();
-        tracing::info!(event = "membership_changes", changes = %changes, "a change of the membership begins");
+        tracing::info!(event = "membership_changes", changes = %changes, "membership change started");
         drop(TypeConfig::<RT>::spawn(async move {
             let only_if = Precondition::LastMembershipLogId { last_membership_log_id: at };
-            // Nobody who leaves stays as a learner.
+            // `false`: a removed voter is not retained as a learner.
             let changed = raft.change_membership_if(changes, false, [only_if]).await;
             drop(changing);
             let _ = done.send(changed.map(drop).map_err(|error| unchanged::<RT>(&error)));
@@ -284,7 +294,7 @@ where
         }
     }
 
-    /// Returns when it is applied here.
+    /// Proposes a cluster command and waits until it is applied on this node.
     async fn propose_to_cluster(
         &self,
         command: ClusterCommand,
@@ -315,7 +325,8 @@ where
     }
 }
 
-/// What openraft is asked for. Of a change that was begun, its end.
+/// Translates a plan into openraft's changes. For a change that has already started, an empty one
+/// completes the joint configuration.
 fn steps(change: MemberChange, plan: &MemberPlan, facts: &MemberFacts) -> Changes {
     if plan.is_begun {
         return ChangeMembers::AddVoterIds([].into());
@@ -336,7 +347,7 @@ fn unchanged<RT: AsyncRuntime>(error: &RaftError<TypeConfig<RT>, ClientWriteErro
         RaftError::APIError(ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(progress))) => {
             MemberError::InProgress(progress.to_string())
         }
-        // Another was faster; or the second half found that this node no longer leads.
+        // Another change won the race, or this node lost leadership between the two steps.
         RaftError::APIError(_) => MemberError::LeaderChanged,
     }
 }

@@ -1,4 +1,4 @@
-//! One member of the cluster: the only thing that transport, operations and simulation see of consensus.
+//! A cluster member: the entry point to consensus for transport, operations and the simulation.
 
 pub(super) mod admin;
 pub(super) mod drain;
@@ -46,7 +46,7 @@ use crate::storage::{LedgerMeta, LedgerState as _, LedgerStore, LogStore, StateD
 use tasks::divergence::{self, Ledgers};
 use tasks::{disk_floor, disk_stall, expiry};
 
-/// Cheap to clone; every clone is the same node.
+/// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
 where
     RT: AsyncRuntime,
@@ -66,13 +66,13 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) metrics: Arc<Metrics>,
     pub(super) proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
     pub(super) reads: Arc<Reads<RT, S, P>>,
-    pub(super) leader_heard: Arc<LeaderHeard<RT>>,
+    pub(super) leader_contact: Arc<LeaderHeard<RT>>,
     pub(super) time: Arc<AgreedTime<RT>>,
     pub(super) low_disks: Arc<LowDisks>,
     pub(super) links: Arc<Links<P>>,
     pub(super) ledgers: Ledgers,
-    pub(super) cut_off: Arc<CutOff<RT>>,
-    /// A change of the membership is under way.
+    pub(super) isolation: Arc<CutOff<RT>>,
+    /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
     pub(super) draining: Arc<Draining>,
     pub(super) stopped: Arc<AtomicBool>,
@@ -91,13 +91,13 @@ where
     }
 }
 
-/// Wakes up whenever something in [`super::NodeStatus`] may have changed.
+/// Subscription to possible changes of [`super::NodeStatus`].
 pub struct StatusChanges<RT: AsyncRuntime> {
     metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
 }
 
 impl<RT: AsyncRuntime> StatusChanges<RT> {
-    /// Returns at once if something changed since the last call. False: the node has stopped, nothing will change.
+    /// Waits for a change since the last call. Returns false if the node has stopped.
     pub async fn changed(&mut self) -> bool {
         self.metrics.changed().await.is_ok()
     }
@@ -111,16 +111,17 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// Starts the node over what `log` and `ledger` hold. It votes and follows from here on.
+    /// Starts the node from the state in `log` and `ledger`. It takes part in Raft from then on.
     ///
     /// # Errors
-    /// The settings contradict each other, or log and ledger do not fit together.
+    /// The settings are invalid, or the log and the ledger are inconsistent.
     pub async fn start(settings: NodeSettings, log: L, ledger: S, peers: P, clock: Clock) -> Result<Self, StartError> {
         let config = raft_config(&settings)?;
         Self::start_with(config, settings, log, ledger, peers, clock).await
     }
 
-    /// Unsafe for data: for the tests that show what each safeguard is there for. A release does not have it.
+    /// Starts the node without a safeguard, which can lose data. Only for the tests that show why
+    /// each safeguard is needed; absent from release builds.
     #[cfg(debug_assertions)]
     #[doc(hidden)]
     #[allow(clippy::missing_errors_doc)]
@@ -171,12 +172,12 @@ where
             #[cfg(feature = "planted-bugs")]
             blocks: super::planted::unfenced_block::Blocks::default(),
         };
-        let room_for_reads = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
-        let proposer = Proposer::start(target, metrics.clone(), room_for_reads.clone(), settings.entries_in_flight_max);
-        let reads = Reads::new(raft.clone(), links.clone(), metrics.clone(), applied_end, room_for_reads);
+        let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
+        let proposer = Proposer::start(target, metrics.clone(), read_permits.clone(), settings.entries_in_flight_max);
+        let reads = Reads::new(raft.clone(), links.clone(), metrics.clone(), applied_end, read_permits);
         let stopped = Arc::new(AtomicBool::new(false));
-        let leader_heard = Arc::<LeaderHeard<RT>>::default();
-        let cut_off = Arc::new(CutOff::new(raft.metrics(), leader_heard.clone(), settings.election_timeout_max));
+        let leader_contact = Arc::<LeaderHeard<RT>>::default();
+        let isolation = Arc::new(CutOff::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
         drop(TypeConfig::<RT>::spawn(links.clone().follow::<RT>(raft.server_metrics())));
         let inner = Inner {
             settings,
@@ -186,12 +187,12 @@ where
             metrics,
             proposer,
             reads,
-            leader_heard,
+            leader_contact,
             time,
             low_disks: heard.low_disks.clone(),
             links,
             ledgers: Ledgers::default(),
-            cut_off,
+            isolation,
             changing_members: Arc::default(),
             draining: heard.draining.clone(),
             stopped,
@@ -201,9 +202,9 @@ where
         Ok(node)
     }
 
-    /// Begins what is looked at again and again until the node stops.
+    /// Spawns the background tasks, which run until the node stops.
     fn keep_watch(&self) {
-        let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, cut_off, .. } = &*self.inner;
+        let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, isolation, .. } = &*self.inner;
         let stopped = || self.inner.stopped.clone();
         drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
@@ -214,25 +215,27 @@ where
         let heard_within = settings.member_heard_within();
         let floor_watch = disk_floor::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
         drop(TypeConfig::<RT>::spawn(floor_watch));
-        drop(TypeConfig::<RT>::spawn(turn_away(cut_off.clone(), proposer.clone(), reads.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(abort_when_isolated(isolation.clone(), proposer.clone(), reads.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(self.clone().hand_over_while_drained()));
-        // A planted bug is for the judges of drills and simulations to find.
+        // With a planted bug, leave divergence for the drill and simulation checkers to find.
         if planted::chosen().is_none() {
             drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
         }
     }
 
-    /// Proposes `commands` (1 to `limits::BATCH_COMMANDS_MAX`, parsed) wherever the leader is, and answers when a majority has
-    /// them on disk and they are applied. A caller that stops waiting does not stop the proposal.
+    /// Proposes 1 to `limits::BATCH_COMMANDS_MAX` validated commands through the leader, and
+    /// returns once a quorum has synced them and they are applied. Dropping the future does not
+    /// cancel the proposal.
     ///
     /// # Errors
-    /// See [`SubmitError`]: its variants say whether it can have happened.
+    /// See [`SubmitError`]; the variant says whether the commands may have taken effect.
     pub async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
         self.submit_from(Sender::Caller, commands, within).await
     }
 
-    /// The same, of a batch that came on a stream: those of one stream that are let in take effect in the order in which this is
-    /// first polled. One that is not done does not keep back those behind it.
+    /// Like [`Self::submit`], for a batch from a stream. The admitted batches of a stream take
+    /// effect in the order in which their futures are first polled. A failed batch does not block
+    /// later ones.
     ///
     /// # Errors
     /// See [`SubmitError`].
@@ -255,7 +258,7 @@ where
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
-        if self.inner.cut_off.is_so() {
+        if self.inner.isolation.is_so() {
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
         }
@@ -275,7 +278,7 @@ where
         Ok(submitted)
     }
 
-    /// A state of the ledger that is as fresh as `consistency` asks for.
+    /// Returns a view of the ledger that is as fresh as `consistency` requires.
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -285,7 +288,7 @@ where
             return Err(ReadError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
         if consistency == Consistency::Linearizable {
-            if self.inner.cut_off.is_so() {
+            if self.inner.isolation.is_so() {
                 self.inner.metrics.reads_retry.add(1);
                 return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
             }
@@ -309,12 +312,12 @@ where
         StatusChanges { metrics: self.inner.raft.metrics() }
     }
 
-    /// Returns when the entry at `index` is applied here. False: the node has stopped.
+    /// Waits until the entry at `index` is applied here. Returns false if the node has stopped.
     pub async fn applied(&self, index: u64) -> bool {
         self.inner.reads.applied(index).await
     }
 
-    /// The digests after the most recently applied entries, from `from_index` on, oldest first.
+    /// State digests after the most recently applied entries, from `from_index` on, oldest first.
     #[must_use]
     pub fn recent_digests(&self, from_index: u64) -> Vec<(u64, StateDigest)> {
         let mut digests = self.inner.ledger.recent_digests();
@@ -332,25 +335,25 @@ where
         &self.inner.metrics
     }
 
-    /// The first failure of log or ledger that ended consensus; the status has but its text.
+    /// The first log or ledger failure, which stopped Raft. The status has only its text.
     #[must_use]
     pub fn storage_failure(&self) -> Option<StorageError> {
         self.inner.log.failure().get()
     }
 
-    /// This node's disk has less room than its floor, or has enough again. Its peers hear of it with its next answers.
+    /// Sets whether free disk space is below the floor. Peers learn it from the next responses.
     pub fn set_disk_low(&self, is_low: bool) {
         self.inner.low_disks.set_own(is_low);
     }
 
-    /// The leader, as far as this node has heard, lets no new orders in.
+    /// Whether the current leader rejects new orders, as far as this node knows.
     #[must_use]
     pub fn refuses_new_orders(&self) -> bool {
         let refused_in = self.inner.low_disks.refused_in();
         refused_in.is_some_and(|refused_in| self.leadership().current().is_some_and(|(_, term)| term == refused_in))
     }
 
-    /// Most voters hold another ledger than this node: it answers nobody from its own.
+    /// Whether this node's ledger differs from the majority's. It then serves no requests.
     #[must_use]
     pub fn ledger_differs(&self) -> bool {
         self.inner.ledgers.differs(self.inner.settings.node_id).is_some()
@@ -360,24 +363,24 @@ where
         self.leadership().leader().filter(|leader| *leader != self.inner.settings.node_id)
     }
 
-    /// As it was started.
+    /// The settings that the node was started with.
     #[must_use]
     pub fn settings(&self) -> &NodeSettings {
         &self.inner.settings
     }
 
-    /// Stops all tasks. What was proposed and not answered is unknown to its callers.
+    /// Stops all tasks. The outcome of proposals in flight is unknown to their callers.
     pub async fn shutdown(&self) {
         self.begin_stop();
         self.inner.stopped.store(true, Ordering::Release);
         self.inner.proposer.stop("the node is stopping");
-        // Its result tells only whether the task panicked; `status` has the reason.
+        // The result only says whether the task panicked; `status` has the reason.
         let _ = self.inner.raft.shutdown().await;
         self.inner.log.save_committed_now();
     }
 }
 
-/// openraft does not look: with a log that was purged past the ledger it would skip the hole in silence.
+/// Fails if the log was purged past the ledger. openraft would silently skip the gap.
 fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
     let next = end(&ledger.meta()).max(snapshot_end(ledger));
     let first = log.first_index();
@@ -387,10 +390,12 @@ fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Re
     Ok(())
 }
 
-/// A follower that lacks what this log no longer has is sent the newest snapshot; if that ends before the log begins, it is sent
-/// again and again. A crash leads there when the ledger kept what the log lost (its applies may be ahead of its own log's
-/// syncs), or between the switch to an installed snapshot and its adoption: openraft then lets the log begin behind the ledger,
-/// but is content with any snapshot.
+/// Builds a snapshot if the newest one ends before the log begins.
+///
+/// Otherwise a follower that needs purged entries would be sent that stale snapshot endlessly. A
+/// crash causes this when the ledger kept entries that the log lost (applies may run ahead of the
+/// local log sync), or when it falls between switching to an installed snapshot and adopting it.
+/// openraft then restarts the log after the ledger's position, but accepts any snapshot.
 async fn cover_purged<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
     let applied = end(&ledger.meta());
     let log_will_begin = if applied > log.next_index() { applied } else { log.first_index() };
@@ -400,7 +405,7 @@ async fn cover_purged<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S)
     Ok(())
 }
 
-/// The index after the last one that it holds.
+/// The index after the last applied entry.
 fn end(meta: &LedgerMeta) -> u64 {
     meta.applied.map_or(0, |applied| applied.index + 1)
 }
@@ -409,9 +414,9 @@ fn snapshot_end<S: LedgerStore>(ledger: &S) -> u64 {
     ledger.current_snapshot().map_or(0, |(meta, _)| end(&meta))
 }
 
-/// Whoever waits at a node that is cut off is told so.
-async fn turn_away<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
-    cut_off: Arc<CutOff<RT>>,
+/// Aborts waiting writes and reads while this node is isolated.
+async fn abort_when_isolated<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
+    isolation: Arc<CutOff<RT>>,
     proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
     reads: Arc<Reads<RT, S, P>>,
     stopped: Arc<AtomicBool>,
@@ -419,14 +424,14 @@ async fn turn_away<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     let is_waited_for = || proposer.is_waited_for() || reads.is_waited_for();
-    let turn_away = || {
-        proposer.turn_away();
-        reads.turn_away();
+    let abort_waiters = || {
+        proposer.abort_waiters();
+        reads.abort_waiters();
     };
-    cut_off.watch(is_waited_for, turn_away, stopped).await;
+    isolation.watch(is_waited_for, abort_waiters, stopped).await;
 }
 
-/// While nothing is appended, the committed position must not wait for ever.
+/// Saves the commit position periodically, because an idle log has no append to carry it.
 async fn save_committed<RT: AsyncRuntime, L: LogStore>(log: RaftLog<L>, stopped: Arc<AtomicBool>) {
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::COMMITTED_SAVE_INTERVAL).await;

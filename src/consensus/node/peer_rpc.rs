@@ -1,4 +1,4 @@
-//! The calls of other nodes.
+//! Handlers for the RPCs of other nodes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -45,23 +45,25 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    /// A leader's AppendEntries, pipelined: answers come in the order of the requests, the stream ends at the first error.
+    /// Handles a leader's pipelined AppendEntries stream. Responses are in request order, and the
+    /// stream ends at the first error.
     #[must_use]
     pub fn on_append(
         &self,
         requests: BoxStream<'static, AppendRequest>,
     ) -> BoxStream<'static, Result<AppendResponse, PeerError>> {
-        let nonsense = Arc::new(Mutex::new(None));
-        let found = nonsense.clone();
-        // The first bad message ends the stream: going on behind it would lose its entries.
+        let invalid = Arc::new(Mutex::new(None));
+        let found = invalid.clone();
+        // The first invalid message ends the stream: continuing would skip its entries.
         let told = self.inner.low_disks.clone();
         let unanswered_ms = Arc::new(AtomicU64::new(0));
-        let last_told_ms = unanswered_ms.clone();
-        // Of the first request: that of a later one may be newer than the answer that it would be held against.
+        let last_unanswered_ms = unanswered_ms.clone();
+        // Use the first request's match index: a later one may be newer than the response that it
+        // would be compared with.
         let match_index = Arc::new(OnceLock::new());
-        let first_told = match_index.clone();
+        let first_match_index = match_index.clone();
         let requests = requests.scan((), move |(), request| {
-            first_told.get_or_init(|| request.match_index);
+            first_match_index.get_or_init(|| request.match_index);
             unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
             let refuses_new_orders = request.refuses_new_orders;
             let request = wire::append_from_wire::<RT>(request);
@@ -70,7 +72,7 @@ where
             }
             std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
         });
-        let (heard, time) = (self.inner.leader_heard.clone(), self.inner.time.clone());
+        let (heard, time) = (self.inner.leader_contact.clone(), self.inner.time.clone());
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
         let (raft, failure) = (self.inner.raft.clone(), self.inner.log.failure().clone());
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
@@ -82,16 +84,17 @@ where
                     drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
                     return Err(PeerError::Stopped(why.to_string()));
                 }
-                // Not when it comes: to one whose disk stands still, and who therefore cannot follow, it comes too.
+                // Record contact on the response, not on arrival: appends also arrive at a node
+                // whose disk is stalled and that therefore cannot follow.
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
-                    heard.now(Duration::from_millis(last_told_ms.load(Ordering::Relaxed)));
+                    heard.now(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
-                Ok(wire::append_result_to_wire(&result, time.own_ms(), low_disks.own(), draining.own()))
+                Ok(wire::append_result_to_wire(&result, time.own_ms(), low_disks.is_local_low(), draining.own()))
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });
-        let end = stream::once(async move { nonsense.lock().take() });
-        let end = end.filter_map(|nonsense: Option<WireError>| std::future::ready(nonsense.map(|error| Err(error.into()))));
+        let end = stream::once(async move { invalid.lock().take() });
+        let end = end.filter_map(|invalid: Option<WireError>| std::future::ready(invalid.map(|error| Err(error.into()))));
         results.chain(end).boxed()
     }
 
@@ -99,14 +102,22 @@ where
     /// See [`PeerError`].
     pub async fn on_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
         let response = self.inner.raft.vote(wire::vote_request_from_wire(request)?).await;
-        Ok(wire::vote_response_to_wire(&response.map_err(stopped)?, self.inner.time.own_ms(), self.inner.low_disks.own()))
+        Ok(wire::vote_response_to_wire(
+            &response.map_err(stopped)?,
+            self.inner.time.own_ms(),
+            self.inner.low_disks.is_local_low(),
+        ))
     }
 
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_pre_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
         let response = self.inner.raft.pre_vote(wire::vote_request_from_wire(request)?).await;
-        Ok(wire::vote_response_to_wire(&response.map_err(stopped)?, self.inner.time.own_ms(), self.inner.low_disks.own()))
+        Ok(wire::vote_response_to_wire(
+            &response.map_err(stopped)?,
+            self.inner.time.own_ms(),
+            self.inner.low_disks.is_local_low(),
+        ))
     }
 
     /// # Errors
@@ -115,12 +126,13 @@ where
         let response = self.inner.raft.handle_transfer_leader(wire::transfer_from_wire(request)?).await;
         let accepted = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         if let Err(reason) = &accepted {
-            tracing::warn!(event = "leadership_not_taken", %reason, "leadership was not taken over");
+            tracing::warn!(event = "leadership_not_taken", %reason, "this node declined a leadership transfer");
         }
         Ok(TransferLeaderResponse { accepted: accepted.is_ok() })
     }
 
-    /// `snapshot` is received whole and holds the state that `meta` tells of; the ledger store verifies it.
+    /// Installs a fully received `snapshot` of the state that `meta` describes. The ledger store
+    /// verifies it.
     ///
     /// # Errors
     /// See [`PeerError`].
@@ -131,28 +143,29 @@ where
         snapshot: S::Snapshot,
     ) -> Result<SnapshotResponse, PeerError> {
         let (vote, meta) = (wire::vote_from_wire(vote)?, wire::snapshot_meta(meta)?);
-        // openraft would panic on it.
+        // openraft would panic on a snapshot from a later term than the vote.
         if meta.last_log_id.is_some_and(|last| last.leader_id.term > vote.leader_id.term) {
-            return Err(PeerError::Refused(format!("a snapshot of {meta} from a leader with {vote}")));
+            return Err(PeerError::Refused(format!("snapshot {meta} is from a later term than its sender's vote {vote}")));
         }
         let response = self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
         let response = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         Ok(SnapshotResponse { vote: Some(wire::vote_to_wire(&response.vote)) })
     }
 
-    /// A follower's commands. Never forwarded again: a node that does not lead says so.
+    /// Proposes a follower's commands. They are never forwarded again: a node that is not the
+    /// leader responds with `NotLeader`.
     ///
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_propose(&self, request: ProposeRequest, within: Duration) -> Result<ProposeResponse, PeerError> {
         let commands = codec::commands_from_wire(request.commands)?;
         if commands.is_empty() || commands.len() > limits::BATCH_COMMANDS_MAX {
-            return Err(PeerError::Refused(format!("{} commands in one proposal", commands.len())));
+            return Err(PeerError::Refused(format!("invalid number of commands in a proposal: {}", commands.len())));
         }
         let not_leader =
             |leader: Option<u64>| propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) });
         if self.ledger_differs() {
-            // It would answer from its own ledger; another leads soon.
+            // The replies would come from a diverged ledger. Another node will be the leader soon.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
         let result = match self.inner.proposer.submit(commands, within, Sender::Peer).await {
@@ -184,10 +197,11 @@ where
         Ok(ReadIndexResponse { result: Some(result) })
     }
 
-    /// As soon as that entry is applied here. Empty if it is not within the time, or was so long ago that it is forgotten.
+    /// Returns the state digest at the requested index as soon as that entry is applied here. The
+    /// digest is empty if the entry is not applied in time, or is too old to be remembered.
     ///
     /// # Errors
-    /// None.
+    /// Never fails.
     pub async fn on_digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, PeerError> {
         let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index)).await.unwrap_or(false);
         let known = if is_applied { self.recent_digests(request.log_index) } else { Vec::new() };

@@ -1,4 +1,4 @@
-//! What a node knows of itself and of the others, at once.
+//! Non-blocking status of this node and its view of the other members.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ where
     pub fn status(&self) -> NodeStatus {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
-        // Each is read after what cannot be ahead of it: the metrics, what is applied, what is committed.
+        // Read in the order metrics, applied, committed, so that no value is ahead of a later one.
         let ledger = self.inner.ledger.meta();
         let (committed, last) = self.inner.log.committed_and_last();
         let membership = metrics.membership_config.membership();
@@ -49,7 +49,7 @@ where
             heard: leads.then(|| *node_id == metrics.id || has_answered(&metrics, *node_id, heard_within)),
             clock_ahead_ms: clocks.get(node_id).copied(),
             disk_low: leads.then(|| match *node_id == metrics.id {
-                true => self.inner.low_disks.own(),
+                true => self.inner.low_disks.is_local_low(),
                 false => self.inner.low_disks.peer(*node_id),
             }),
             ledger_differs: self.inner.ledgers.differs(*node_id),
@@ -59,12 +59,13 @@ where
             node_id: self.inner.settings.node_id,
             role: role(&metrics, initialized),
             term,
-            // Term 0 is openraft's vote before the first.
+            // Term 0 is openraft's placeholder before the first vote.
             voted_for: (term > 0).then_some(metrics.vote.leader_id.voted_for),
             leader: metrics.current_leader,
             hears_leader: self.hears_leader_of(&metrics),
             last_log_index: metrics.last_log_index.max(last.map(|last| last.index)),
-            // After a start openraft knows more than the log: what the ledger has applied is committed.
+            // After a restart openraft knows more than the log store: applied entries are
+            // committed.
             committed: metrics.local_committed.max(committed).as_ref().map(wire::position),
             leader_committed: metrics.cluster_committed.as_ref().map(wire::position),
             applied: ledger.applied,
@@ -76,22 +77,25 @@ where
             removed: ledger.cluster.was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
             initialized,
             draining: self.inner.draining.own(),
-            disk_low: self.inner.low_disks.own(),
+            disk_low: self.inner.low_disks.is_local_low(),
             refuses_new_orders: self.refuses_new_orders(),
             ledgers_disagree: self.inner.ledgers.is_undecided(),
             fatal: fatal(&metrics),
         }
     }
 
-    /// As leader: a majority has answered within the longest time that an election waits. Without one nobody can take over.
+    /// Whether this node is the leader and a quorum has responded within the maximum election
+    /// timeout. Without a quorum no other node can take over.
     #[must_use]
     pub fn hears_a_majority(&self) -> bool {
         hears_a_majority(&self.inner.raft.metrics().borrow_watched(), self.inner.settings.election_timeout_max)
     }
 
-    /// There is a leader, as far as this node can tell. As leader: it hears a majority. Otherwise: within the time after which it
-    /// stands for election itself it has heard the leader, and the leader it and a majority; after a cut, for long enough
-    /// to take callers again.
+    /// Whether this node is in contact with a working leader.
+    ///
+    /// A leader must be in contact with a quorum. A follower must have heard from the leader, and
+    /// the leader from it and from a quorum, within the time after which the follower would start
+    /// an election. After a partition, its hold-down must also have ended.
     #[must_use]
     pub fn hears_leader(&self) -> bool {
         self.hears_leader_of(&self.inner.raft.metrics().borrow_watched())
@@ -102,12 +106,13 @@ where
         match metrics.current_leader {
             None => false,
             Some(leader) if leader == metrics.id => hears_a_majority(metrics, election_timeout_max),
-            // The leader's lease, then the longest wait of an election.
-            Some(_) => self.inner.leader_heard.within(2 * election_timeout_max) && !self.inner.cut_off.is_held_down(),
+            // The leader's lease plus the maximum election timeout.
+            Some(_) => self.inner.leader_contact.within(2 * election_timeout_max) && !self.inner.isolation.is_held_down(),
         }
     }
 
-    /// As leader: the other voters that have not answered for the longest time that an election waits.
+    /// On the leader: the number of other voters that have not responded within the maximum
+    /// election timeout.
     #[must_use]
     pub fn unheard_voters(&self) -> usize {
         let metrics = self.inner.raft.metrics();
@@ -135,7 +140,7 @@ fn role<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, initialized: bo
 
 fn fatal<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>) -> Option<String> {
     match &metrics.running_state {
-        // Stopped is what `shutdown` asked for.
+        // `Stopped` is the normal result of `shutdown`.
         Ok(()) | Err(Fatal::Stopped) => None,
         Err(fatal) => Some(fatal.to_string()),
     }

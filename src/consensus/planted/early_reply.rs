@@ -1,9 +1,9 @@
-//! Planted bug 1: the client is answered before anything is committed.
+//! Planted bug 1: the leader responds to the client before the entry is committed.
 
 use crate::domain::{Command, LedgerTime, Overlay, Place, Reply, apply, clamp_time};
 use crate::storage::LedgerStore;
 
-/// What the replies would be if the entry were the next to be applied.
+/// Computes the replies as if the entry were the next to be applied.
 pub(crate) fn before_commit<S: LedgerStore>(ledger: &S, at: LedgerTime, commands: &[Command]) -> Option<Vec<Reply>> {
     let log_index = ledger.meta().applied?.index + 1;
     let view = ledger.view();

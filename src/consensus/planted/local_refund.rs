@@ -1,4 +1,4 @@
-//! Planted bug 4: what is owed back is decided from what this node happens to have applied, beside the log.
+//! Planted bug 4: a refund is decided from this node's applied state, outside the log.
 
 use crate::consensus::api::Submitted;
 use crate::domain::{Command, LedgerTime, LedgerView, Outcome, PaymentOutcome, Place, apply};

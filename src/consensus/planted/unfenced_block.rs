@@ -1,5 +1,7 @@
-//! Planted bug 8: a leader hands serial numbers out of a block of its own that no term fences. Who leads again goes on where it
-//! had stopped, although another leader has issued those numbers since.
+//! Planted bug 8: the leader allocates serial numbers from a local block that no term fences.
+//!
+//! A re-elected leader continues where it stopped, although another leader has issued those numbers
+//! in the meantime.
 
 use std::collections::HashMap;
 
@@ -11,16 +13,16 @@ use crate::domain::{Outcome, PaymentOutcome, Reply, SeriesCode, StampNumber};
 pub(crate) struct Blocks(Mutex<HashMap<SeriesCode, Block>>);
 
 struct Block {
-    /// Of the office in which it was last handed out from.
+    /// The term in which the block was last used.
     term: u64,
-    /// One past the highest number that was told.
+    /// One past the highest number returned to a client.
     next: u64,
-    /// Numbers that others have issued, and that the block does not know of.
+    /// Count of numbers that other leaders issued without the block's knowledge.
     missed: u64,
 }
 
 impl Blocks {
-    /// Puts the block's numbers in place of those that the ledger issued.
+    /// Replaces the numbers that the ledger issued with numbers from the block.
     pub(crate) fn hand_out(&self, term: u64, mut replies: Vec<Reply>) -> Vec<Reply> {
         let mut blocks = self.0.lock();
         for reply in replies.iter_mut().filter(|reply| !reply.replayed) {

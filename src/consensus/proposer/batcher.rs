@@ -1,4 +1,5 @@
-//! What the proposer holds: who waits and what is under way. Who is let in, and who goes together.
+//! The proposer's state: the priority queue and the batches in flight. Admits requests and
+//! coalesces them into batches.
 
 use std::time::Duration;
 
@@ -14,31 +15,31 @@ use crate::consensus::types::TypeConfig;
 use crate::limits;
 
 pub(crate) struct Queue<RT: AsyncRuntime> {
-    pub(crate) lines: Lines<RT>,
-    pub(crate) flights: Flights,
-    /// After an attempt that did nothing, so that it is not repeated in a tight loop.
+    pub(crate) lanes: Lines<RT>,
+    pub(crate) in_flight_batches: Flights,
+    /// Back-off after a failed attempt, so that it is not retried in a tight loop.
     pub(crate) paused_until: Option<InstantOf<TypeConfig<RT>>>,
-    /// When those whose time was over were last removed.
+    /// When expired requests were last removed.
     pub(crate) swept_at: Option<InstantOf<TypeConfig<RT>>>,
-    /// Why the last attempt did nothing, if it did nothing, and the leader and the term that it was made under.
+    /// Why the last attempt had no effect, if so, and the leader and term that it was made under.
     pub(crate) last_failure: Option<(RetryReason, Under)>,
     pub(crate) stopped: Option<String>,
 }
 
-/// Taken out of the lines at once.
+/// Requests dequeued in one pass.
 pub(crate) struct Taken<RT: AsyncRuntime> {
-    pub(crate) formed: Formed<RT>,
-    /// None: there was nothing to propose, or no room for it.
-    pub(crate) flight: Option<Flight>,
-    /// Their time was over.
+    pub(crate) batch: Formed<RT>,
+    /// `None` if there was nothing to propose, or the in-flight limit is reached.
+    pub(crate) in_flight: Option<Flight>,
+    /// Requests whose deadline had passed.
     pub(crate) expired: Vec<Call<RT>>,
 }
 
 impl<RT: AsyncRuntime> Queue<RT> {
     pub(crate) fn new() -> Self {
         Self {
-            lines: Lines::new(),
-            flights: Flights::default(),
+            lanes: Lines::new(),
+            in_flight_batches: Flights::default(),
             paused_until: None,
             swept_at: None,
             last_failure: None,
@@ -46,65 +47,66 @@ impl<RT: AsyncRuntime> Queue<RT> {
         }
     }
 
-    /// `reads_are_shed`: there is no room for more of them.
+    /// Queues the request, or sheds it. `reads_are_shed` says that the read limit is reached.
     ///
     /// # Errors
-    /// Why it is turned away.
+    /// The reason why the request is rejected.
     pub(crate) fn let_in(
         &mut self,
-        call: Call<RT>,
+        request: Call<RT>,
         stream: Option<&StreamOrder>,
         reads_are_shed: bool,
     ) -> Result<(), RetryReason> {
         if self.stopped.is_some() {
             return Err(RetryReason::Draining);
         }
-        let is_shed = call.class.is_below_reads() && reads_are_shed;
-        if is_shed || self.lines.commands() >= call.class.queue_commands_max() {
+        let is_shed = request.class.is_below_reads() && reads_are_shed;
+        if is_shed || self.lanes.commands() >= request.class.queue_commands_max() {
             return Err(RetryReason::Overloaded);
         }
-        self.lines.push(call, stream);
+        self.lanes.push(request, stream);
         Ok(())
     }
 
-    /// Those who go together to this leader now; `here`: to this node. `waited` is told of each for how long.
+    /// Dequeues the next batch for the given leader; `is_local` says that it is this node. `waited`
+    /// is called with each request's queueing time.
     pub(crate) fn take(
         &mut self,
-        under: Under,
-        here: bool,
+        leader_term: Under,
+        is_local: bool,
         entries_in_flight_max: usize,
         waited: impl Fn(Duration),
     ) -> Taken<RT> {
         let now = TypeConfig::<RT>::now();
-        let mut taken = Taken { formed: Formed { calls: Vec::new(), commands: 0 }, flight: None, expired: Vec::new() };
+        let mut taken = Taken { batch: Formed { requests: Vec::new(), commands: 0 }, in_flight: None, expired: Vec::new() };
         if self.paused_until.is_some_and(|until| until > now) {
             return taken;
         }
-        let formed = &mut taken.formed;
-        let mut open = self.flights.open(under, here, entries_in_flight_max);
-        let fits = |formed: &Formed<RT>, call: &Call<RT>| {
-            formed.calls.is_empty() || formed.commands + call.count <= limits::BATCH_COMMANDS_MAX
+        let batch = &mut taken.batch;
+        let mut eligible = self.in_flight_batches.eligible(leader_term, is_local, entries_in_flight_max);
+        let fits = |batch: &Formed<RT>, request: &Call<RT>| {
+            batch.requests.is_empty() || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
         };
-        while let Some(call) = self.lines.next(open, |call| fits(formed, call)) {
-            if call.deadline <= now {
-                taken.expired.push(call);
+        while let Some(request) = self.lanes.next(eligible, |request| fits(batch, request)) {
+            if request.deadline <= now {
+                taken.expired.push(request);
                 continue;
             }
-            if !call.progress.propose() {
+            if !request.progress.propose() {
                 continue;
             }
-            waited(now.saturating_duration_since(call.queued_at));
-            if !here {
-                open = open.only(call.line());
+            waited(now.saturating_duration_since(request.queued_at));
+            if !is_local {
+                eligible = eligible.only(request.lane());
             }
-            formed.commands += call.count;
-            formed.calls.push(call);
+            batch.commands += request.count;
+            batch.requests.push(request);
         }
-        formed.calls.iter_mut().filter_map(|call| call.turn.as_mut()).for_each(Turn::leave);
-        if let Some(first) = formed.calls.first() {
-            let flight = Flight { under, here, line: first.line(), of_streams: formed.is_of_streams() };
-            self.flights.take_off(flight);
-            taken.flight = Some(flight);
+        batch.requests.iter_mut().filter_map(|request| request.slot.as_mut()).for_each(Turn::leave);
+        if let Some(first) = batch.requests.first() {
+            let in_flight = Flight { leader_term, is_local, lane: first.lane(), of_streams: batch.is_of_streams() };
+            self.in_flight_batches.take_off(in_flight);
+            taken.in_flight = Some(in_flight);
         }
         taken
     }

@@ -1,8 +1,9 @@
-//! How long a node waits for the leader's answer to a batch before it asks again.
+//! Adaptive timeout for a batch forwarded to the leader.
 //!
-//! A leader that cannot be reached, but is heard, must not hold a batch until its callers give up. Yet one that is only slow, and asked
-//! again too soon, has the same work twice and becomes slower: that ends when buyers leave, not before. So the wait follows what answers
-//! take, and doubles while none comes: TCP's rule for a segment that is not acknowledged (RFC 6298, sections 2 and 5.5).
+//! A leader that sends heartbeats but cannot be reached must not hold a batch until its clients
+//! give up. But retrying too early doubles the work of a leader that is merely slow, which slows it
+//! further until the buyers leave. So the timeout tracks the measured response time and doubles
+//! after each expiry, like TCP's retransmission timeout (RFC 6298, sections 2 and 5.5).
 
 use std::time::Duration;
 
@@ -10,16 +11,16 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::limits;
 
-/// Of the batches of one line: the leader, too, serves money first.
+/// The timeout of one lane. Lanes differ in latency, because the leader also serves by priority.
 #[derive(Debug, Default)]
 pub(crate) struct AnswerTime(Mutex<Estimate>);
 
 #[derive(Debug, Default, Clone, Copy)]
 struct Estimate {
-    /// Of the answers so far: the mean, and how far they are from it. The last ones count most.
+    /// Exponentially weighted mean of the response time; `variation` is its mean deviation.
     smoothed: Option<Duration>,
     variation: Duration,
-    /// Since the last answer.
+    /// Timeouts since the last response.
     doublings: u32,
 }
 
@@ -28,9 +29,9 @@ impl AnswerTime {
         self.0.lock()
     }
 
-    /// How long the next batch waits.
-    pub(crate) fn patience(&self) -> Duration {
-        self.estimate().patience()
+    /// The timeout for the next batch.
+    pub(crate) fn timeout(&self) -> Duration {
+        self.estimate().timeout()
     }
 
     pub(crate) fn answered(&self, took: Duration) {
@@ -42,17 +43,18 @@ impl AnswerTime {
         *estimate = Estimate { smoothed: Some(smoothed), variation, doublings: 0 };
     }
 
-    /// Nothing came, though it had this patience. Of several that were sent together, one counts.
-    pub(crate) fn unanswered(&self, patience: Duration) {
+    /// Records that a batch sent with `timeout` timed out. Batches that were sent with the same
+    /// timeout double it only once.
+    pub(crate) fn unanswered(&self, timeout: Duration) {
         let mut estimate = self.estimate();
-        if patience == estimate.patience() && patience < limits::CALL_DEADLINE_MAX {
+        if timeout == estimate.timeout() && timeout < limits::CALL_DEADLINE_MAX {
             estimate.doublings += 1;
         }
     }
 }
 
 impl Estimate {
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         let usual = self.smoothed.unwrap_or_default() + self.variation * 4;
         usual.max(limits::FORWARD_ANSWER_WITHIN) * 2_u32.pow(self.doublings)
     }
@@ -65,30 +67,30 @@ mod tests {
     const LEAST: Duration = limits::FORWARD_ANSWER_WITHIN;
 
     #[test]
-    fn a_leader_that_answers_soon_is_asked_again_after_the_least_wait() {
+    fn fast_leader_gets_the_minimum_timeout() {
         let time = AnswerTime::default();
-        assert_eq!(time.patience(), LEAST, "nothing is known of it");
+        assert_eq!(time.timeout(), LEAST, "no samples yet");
         time.answered(Duration::from_millis(3));
-        assert_eq!(time.patience(), LEAST);
+        assert_eq!(time.timeout(), LEAST);
     }
 
     #[test]
-    fn the_wait_doubles_once_for_those_that_were_sent_together_and_ends_with_an_answer() {
+    fn timeout_doubles_once_per_round_and_resets_on_a_response() {
         let time = AnswerTime::default();
         (0..limits::FORWARDS_IN_FLIGHT_MAX).for_each(|_| time.unanswered(LEAST));
-        assert_eq!(time.patience(), LEAST * 2);
+        assert_eq!(time.timeout(), LEAST * 2);
         time.unanswered(LEAST * 2);
-        assert_eq!(time.patience(), LEAST * 4);
+        assert_eq!(time.timeout(), LEAST * 4);
         time.answered(Duration::from_millis(3));
-        assert_eq!(time.patience(), LEAST);
+        assert_eq!(time.timeout(), LEAST);
     }
 
     #[test]
-    fn a_slow_leader_is_given_the_time_that_it_takes() {
+    fn timeout_adapts_to_a_slow_leader() {
         let (time, slow) = (AnswerTime::default(), LEAST * 3 / 2);
         time.answered(slow);
-        assert_eq!(time.patience(), slow * 3);
+        assert_eq!(time.timeout(), slow * 3);
         (0..50).for_each(|_| time.answered(slow));
-        assert!(time.patience() > slow && time.patience() < slow * 11 / 10, "{:?}", time.patience());
+        assert!(time.timeout() > slow && time.timeout() < slow * 11 / 10, "{:?}", time.timeout());
     }
 }

@@ -1,13 +1,15 @@
-//! From "here are commands" to their replies: coalesces what waits into one log entry, proposes it if this node leads, sends it
-//! to the leader if not, and asks again while nobody can say what became of it.
+//! The write path: coalesces queued requests into a log entry, proposes it or forwards it to the
+//! leader, and retries while the outcome is unknown.
 //!
-//! Commands are idempotent by their natural id, so a batch whose fate is unknown (the entry was discarded, the connection or
-//! the leader was lost) is simply proposed again, until the caller's deadline. What was surely never proposed is *retry* at
-//! the deadline, everything else *unknown*; nothing here ever answers *refused*.
+//! Commands are idempotent by their natural id, so a batch with an unknown outcome (the entry was
+//! discarded, or the connection or the leader was lost) is proposed again until the deadline. A
+//! request that was certainly never proposed then ends as *retry*, and any other as *unknown*. The
+//! proposer never produces *refused*.
 //!
-//! One task forms the batches; one short-lived task per batch waits for its outcome. A call's commands are never split, so
-//! that they take effect in one entry. Who comes first is for `lines` to say. A batch for the leader is of one line: there, each
-//! class has bounds of its own. Batches that another node sent are never sent on.
+//! One task forms the batches, in the order given by the priority queue, and a short-lived task per
+//! batch awaits its outcome. A request's commands are never split, so they take effect in one
+//! entry. A forwarded batch is from one lane, because the leader sheds load by class. Requests from
+//! a peer are never forwarded again.
 
 pub(super) mod batcher;
 pub(super) mod forward_timeout;
@@ -43,24 +45,23 @@ pub(super) struct Proposer<RT: AsyncRuntime, T> {
     target: T,
     queue: Mutex<Queue<RT>>,
     changed: Notify,
-    /// This node is cut off.
-    turned_away: Notify,
+    /// Aborts all waiting requests, for example when this node is isolated.
+    aborted: Notify,
     metrics: Arc<Metrics>,
-    /// The room for reads: without any, they are turned away.
+    /// Permits for waiting reads. With none left, reads are being shed.
     reads: Arc<Semaphore>,
     entries_in_flight_max: usize,
-    /// Of the leader, when this node is not; by line.
+    /// Timeout for forwarding to the leader, per lane.
     answer_times: [AnswerTime; Class::ALL.len()],
 }
 
 impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
-    /// `reads`: the room that is left for them.
+    /// `reads` is the read path's semaphore; the proposer only observes it.
     pub(super) fn start(target: T, metrics: Arc<Metrics>, reads: Arc<Semaphore>, entries_in_flight_max: usize) -> Arc<Self> {
-        let (changed, turned_away) = (Notify::new(), Notify::new());
+        let (changed, aborted) = (Notify::new(), Notify::new());
         let queue = Mutex::new(Queue::new());
         let answer_times = Default::default();
-        let proposer =
-            Arc::new(Self { target, queue, changed, turned_away, metrics, reads, entries_in_flight_max, answer_times });
+        let proposer = Arc::new(Self { target, queue, changed, aborted, metrics, reads, entries_in_flight_max, answer_times });
         drop(TypeConfig::<RT>::spawn(proposer.clone().run()));
         proposer
     }
@@ -73,14 +74,14 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         self.queue.lock()
     }
 
-    /// Takes its place in line when it is first polled.
+    /// Submits a request and awaits its result. It is queued when the future is first polled.
     pub(super) async fn submit(&self, commands: Vec<Command>, within: Duration, sender: Sender<'_>) -> Answer {
         let from_peer = matches!(sender, Sender::Peer);
-        // Not what a peer says: what it sends.
+        // Classify a peer's batch by its contents, not by what the peer claims.
         let class = if from_peer { Class::of_forwarded(&commands) } else { Class::of(&commands) };
         let answer = self.answer_to(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
-        // Of a peer's callers the peer keeps count.
+        // A peer counts its own clients' requests.
         if let (Err(SubmitError::Retry { reason, .. }), false) = (&answer, from_peer) {
             match reason {
                 RetryReason::Overloaded => self.metrics.shed.of(class).add(1),
@@ -99,30 +100,30 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let queued_at = TypeConfig::<RT>::now();
         let deadline = queued_at + within;
         let progress = Progress::queued();
-        let (answer, answered) = oneshot::channel();
+        let (responder, answered) = oneshot::channel();
         let count = commands.len();
-        let call = Call {
+        let request = Call {
             commands,
             count,
             class,
-            turn: None,
+            slot: None,
             arrival: 0,
             queued_at,
             deadline,
             progress: progress.clone(),
             may_have_happened: false,
             from_peer: matches!(sender, Sender::Peer),
-            answer,
+            responder,
         };
         let stream = if let Sender::Stream(stream) = sender { Some(stream) } else { None };
-        // Before the call can wait, so that it misses no word of it.
-        let turned_away = self.turned_away.notified();
-        if let Err(reason) = self.enqueue(call, stream) {
+        // Subscribe before queueing, so that no abort is missed.
+        let aborted = self.aborted.notified();
+        if let Err(reason) = self.enqueue(request, stream) {
             return Err(self.retry(reason));
         }
         self.changed.notify_one();
         let (why_not_done, unknown) =
-            match TypeConfig::<RT>::timeout_at(deadline, TypeConfig::<RT>::select2(answered, turned_away)).await {
+            match TypeConfig::<RT>::timeout_at(deadline, TypeConfig::<RT>::select2(answered, aborted)).await {
                 Ok(Select2::First(Ok(answer))) => return answer,
                 Ok(Select2::First(Err(_))) => return Err(SubmitError::Stopped("the proposer has stopped".into())),
                 Ok(Select2::Second(())) => (RetryReason::NoLeader, UnknownReason::LeaderChanged),
@@ -138,60 +139,61 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
 
     pub(super) fn is_waited_for(&self) -> bool {
         let queue = self.queue();
-        !queue.lines.is_empty() || queue.flights.under_way() > 0
+        !queue.lanes.is_empty() || queue.in_flight_batches.count() > 0
     }
 
-    /// Whoever waits is told that there is no leader here, or that nobody knows what became of it.
-    pub(super) fn turn_away(&self) {
-        self.turned_away.notify_waiters();
+    /// Fails every waiting request: as *retry* if it was never proposed, otherwise as *unknown*.
+    pub(super) fn abort_waiters(&self) {
+        self.aborted.notify_waiters();
     }
 
-    fn enqueue(&self, call: Call<RT>, stream: Option<&StreamOrder>) -> Result<(), RetryReason> {
+    fn enqueue(&self, request: Call<RT>, stream: Option<&StreamOrder>) -> Result<(), RetryReason> {
         let reads_are_shed = self.reads.available_permits() == 0;
         let mut queue = self.queue();
-        queue.let_in(call, stream, reads_are_shed)?;
-        self.metrics.queued_commands.set(queue.lines.waiting());
+        queue.let_in(request, stream, reads_are_shed)?;
+        self.metrics.queued_commands.set(queue.lanes.waiting());
         Ok(())
     }
 
-    /// Without a leader no batch clears the queue of those whose time is over.
+    /// Removes expired requests. Without a leader, no batch is formed that would remove them.
     fn drop_expired(&self) {
         let now = TypeConfig::<RT>::now();
         let expired = {
             let mut queue = self.queue();
-            // When the time of many is over at once, not each of them looks through all.
+            // Rate-limit the scan, so that many simultaneous expiries do not each trigger one.
             if queue.swept_at.is_some_and(|at| now < at + limits::PROPOSE_AGAIN_AFTER) {
                 return;
             }
             queue.swept_at = Some(now);
-            // Behind a call with a long deadline, too; and who was turned away.
-            let expired = queue.lines.take(|call| call.deadline <= now || call.progress.is_given_up());
-            self.metrics.queued_commands.set(queue.lines.waiting());
+            // Scan the whole queue, because deadlines are not ordered. Drop aborted requests too.
+            let expired = queue.lanes.take(|request| request.deadline <= now || request.progress.is_given_up());
+            self.metrics.queued_commands.set(queue.lanes.waiting());
             expired
         };
         self.answer_expired(expired);
     }
 
     fn answer_expired(&self, expired: impl IntoIterator<Item = Call<RT>>) {
-        for call in expired {
-            let error = match call.may_have_happened {
+        for request in expired {
+            let error = match request.may_have_happened {
                 true => self.unknown(UnknownReason::Deadline),
                 false => self.retry(self.why_not_done()),
             };
-            call.answer(Err(error));
-            // What waited for it on its stream may go.
+            request.answer(Err(error));
+            // The next request of its stream may now be eligible.
             self.changed.notify_one();
         }
     }
 
-    /// Of a call whose time was up before it was proposed. With a leader that does answer, it waited behind others.
+    /// The reason to report for a request that expired before it was proposed. With a working
+    /// leader, it simply waited behind other requests.
     fn why_not_done(&self) -> RetryReason {
         let last_failure = self.queue().last_failure;
         let leadership = self.target.leadership();
         let Some(current) = leadership.current() else { return RetryReason::NoLeader };
         match last_failure {
-            // What an earlier leader did not do says nothing of this one; and this call was let in.
-            Some((reason, under)) if under == current && reason != RetryReason::Overloaded => reason,
+            // An earlier leader's failure is irrelevant, and an admitted request was not shed.
+            Some((reason, leader_term)) if leader_term == current && reason != RetryReason::Overloaded => reason,
             _ if leadership.is_me(current.0) && !self.target.hears_a_majority() => RetryReason::NoLeader,
             _ => RetryReason::NotInTime,
         }
@@ -205,20 +207,20 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         SubmitError::Unknown { leader: self.target.leadership().leader(), reason }
     }
 
-    /// Forms no more batches. What waits is answered; what is on its way is answered by its own task.
+    /// Stops forming batches and fails the queued requests. Batches in flight finish by themselves.
     pub(super) fn stop(&self, reason: &str) {
-        let calls = {
+        let requests = {
             let mut queue = self.queue();
             queue.stopped = Some(reason.to_owned());
-            queue.lines.take(|_| true)
+            queue.lanes.take(|_| true)
         };
         self.metrics.queued_commands.set(Default::default());
-        for call in calls {
-            let error = match call.may_have_happened {
+        for request in requests {
+            let error = match request.may_have_happened {
                 true => SubmitError::Stopped(reason.to_owned()),
                 false => self.retry(RetryReason::Draining),
             };
-            call.answer(Err(error));
+            request.answer(Err(error));
         }
         self.changed.notify_one();
     }
@@ -229,15 +231,15 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             if self.queue().stopped.is_some() {
                 return;
             }
-            let formed = match leadership.current() {
-                Some(under) => self.form(under, leadership.is_me(under.0)),
+            let batch = match leadership.current() {
+                Some(leader_term) => self.form(leader_term, leadership.is_me(leader_term.0)),
                 None => {
                     self.turn_away_peers();
                     None
                 }
             };
-            if let Some((formed, flight)) = formed {
-                self.send(formed, flight).await;
+            if let Some((batch, in_flight)) = batch {
+                self.send(batch, in_flight).await;
                 continue;
             }
             let paused_until = self.queue().paused_until;
@@ -245,7 +247,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 None => TypeConfig::<RT>::select2(leadership.changed(), self.changed.notified()).await,
                 Some(until) => TypeConfig::<RT>::select2(leadership.changed(), TypeConfig::<RT>::sleep_until(until)).await,
             };
-            // Only a pause that was waited for is over; the attempt that asked for it wakes this task, too.
+            // Clear only a pause that was slept through: the attempt that sets one also wakes this
+            // task.
             if paused_until.is_some() {
                 self.queue().paused_until = None;
             }
@@ -256,168 +259,170 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         }
     }
 
-    /// Returns when the next batch may be sent.
-    async fn send(self: &Arc<Self>, formed: Formed<RT>, flight: Flight) {
+    /// Spawns an attempt, and returns when the next batch may be sent.
+    async fn send(self: &Arc<Self>, batch: Formed<RT>, in_flight: Flight) {
         let (sent, was_sent) = oneshot::channel();
-        drop(TypeConfig::<RT>::spawn(self.clone().attempt(formed, flight, sent)));
-        if flight.of_streams {
-            // What is dropped has been sent, or never will be.
+        drop(TypeConfig::<RT>::spawn(self.clone().attempt(batch, in_flight, sent)));
+        if in_flight.of_streams {
+            // The sender is dropped once the batch has been sent, or never will be.
             let _ = was_sent.await;
         }
     }
 
-    /// The next batch, if there is something to propose and room for it.
-    fn form(&self, under: Under, here: bool) -> Option<(Formed<RT>, Flight)> {
-        if !here {
+    /// Forms the next batch, if a request is eligible and the in-flight limit allows it.
+    fn form(&self, leader_term: Under, is_local: bool) -> Option<(Formed<RT>, Flight)> {
+        if !is_local {
             self.turn_away_peers();
         }
         let mut queue = self.queue();
         let waited = |waited| self.metrics.queue_us.record_us(waited);
-        let Taken { formed, flight, expired } = queue.take(under, here, self.entries_in_flight_max, waited);
-        self.metrics.queued_commands.set(queue.lines.waiting());
-        self.metrics.entries_in_flight.set(queue.flights.under_way());
+        let Taken { batch, in_flight, expired } = queue.take(leader_term, is_local, self.entries_in_flight_max, waited);
+        self.metrics.queued_commands.set(queue.lanes.waiting());
+        self.metrics.entries_in_flight.set(queue.in_flight_batches.count());
         drop(queue);
         self.answer_expired(expired);
-        let flight = flight?;
-        self.metrics.batch_commands.record(formed.commands as u64);
-        Some((formed, flight))
+        let in_flight = in_flight?;
+        self.metrics.batch_commands.record(batch.commands as u64);
+        Some((batch, in_flight))
     }
 
-    /// A peer's calls are not sent on: the peer knows, or will, who leads.
+    /// Rejects the peers' requests instead of forwarding them: each peer finds the leader itself.
     fn turn_away_peers(&self) {
-        let turned_away = {
+        let rejected = {
             let mut queue = self.queue();
-            if !queue.lines.has_peers() {
+            if !queue.lanes.has_peers() {
                 return;
             }
-            queue.lines.take(|call| call.from_peer)
+            queue.lanes.take(|request| request.from_peer)
         };
-        for call in turned_away {
-            let error = match call.may_have_happened || !call.progress.give_up() {
+        for request in rejected {
+            let error = match request.may_have_happened || !request.progress.give_up() {
                 true => self.unknown(UnknownReason::LeaderChanged),
                 false => self.retry(RetryReason::NoLeader),
             };
-            call.answer(Err(error));
+            request.answer(Err(error));
         }
     }
 
-    async fn attempt(self: Arc<Self>, mut formed: Formed<RT>, flight: Flight, sent: oneshot::Sender<()>) {
+    async fn attempt(self: Arc<Self>, mut batch: Formed<RT>, in_flight: Flight, sent: oneshot::Sender<()>) {
         let started = TypeConfig::<RT>::now();
-        let (leader, term) = flight.under;
-        let attempt = if flight.here {
+        let (leader, term) = in_flight.leader_term;
+        let attempt = if in_flight.is_local {
             self.metrics.entries_proposed.add(1);
-            let (attempt, returned) = self.target.propose(term, formed.take_commands(), sent).await;
-            formed.put_back(returned);
+            let (attempt, returned) = self.target.propose(term, batch.take_commands(), sent).await;
+            batch.put_back(returned);
             attempt
         } else {
-            // Of one stream's batches there are no others on their way.
+            // A stream has only one forwarded batch in flight, so the send order does not matter.
             drop(sent);
             self.metrics.batches_forwarded.add(1);
-            let commands = formed.take_commands();
-            let within = formed.latest_deadline().map_or(Duration::ZERO, |at| at.saturating_duration_since(started));
-            let answer_time = &self.answer_times[flight.line as usize];
-            let patience = answer_time.patience();
-            let attempt = self.target.forward(leader, term, &commands, within.min(patience)).await;
-            // The leader gives up a little earlier, and says so.
-            let was_in_vain = started.elapsed() + limits::CALL_DEADLINE_RESERVE >= patience;
+            let commands = batch.take_commands();
+            let within = batch.latest_deadline().map_or(Duration::ZERO, |at| at.saturating_duration_since(started));
+            let forward_timeout = &self.answer_times[in_flight.lane as usize];
+            let timeout = forward_timeout.timeout();
+            let attempt = self.target.forward(leader, term, &commands, within.min(timeout)).await;
+            // The leader gives up slightly before the timeout, and reports that.
+            let timed_out = started.elapsed() + limits::CALL_DEADLINE_RESERVE >= timeout;
             match &attempt {
-                Attempt::Done { .. } => answer_time.answered(started.elapsed()),
-                Attempt::Unknown | Attempt::NotDone(RetryReason::NotInTime) if was_in_vain => answer_time.unanswered(patience),
+                Attempt::Done { .. } => forward_timeout.answered(started.elapsed()),
+                Attempt::Unknown | Attempt::NotDone(RetryReason::NotInTime) if timed_out => forward_timeout.unanswered(timeout),
                 _ => {}
             }
-            formed.put_back(Some(commands));
+            batch.put_back(Some(commands));
             attempt
         };
         self.metrics.commit_us.record_us(started.elapsed());
-        self.settle(formed, attempt, flight);
+        self.settle(batch, attempt, in_flight);
         self.changed.notify_one();
     }
 
-    fn settle(&self, formed: Formed<RT>, attempt: Attempt, flight: Flight) {
+    fn settle(&self, batch: Formed<RT>, attempt: Attempt, in_flight: Flight) {
         match attempt {
-            Attempt::Done { term, replies } if replies.len() == formed.commands => {
+            Attempt::Done { term, replies } if replies.len() == batch.commands => {
                 let mut replies = replies.into_iter();
-                for call in formed.calls {
-                    let replies: Vec<Reply> = replies.by_ref().take(call.count).collect();
-                    let answer = match call.may_have_happened && replies.iter().any(may_yet_be_done) {
+                for request in batch.requests {
+                    let replies: Vec<Reply> = replies.by_ref().take(request.count).collect();
+                    let answer = match request.may_have_happened && replies.iter().any(may_yet_be_done) {
                         true => Err(self.unknown(UnknownReason::LeaderChanged)),
                         false => Ok(Submitted { term, replies }),
                     };
-                    call.answer(answer);
+                    request.answer(answer);
                 }
-                self.landed(flight, |queue| queue.last_failure = None);
+                self.landed(in_flight, |queue| queue.last_failure = None);
             }
             Attempt::Done { replies, .. } => {
-                let mismatch = format!("{} commands were answered with {} replies", formed.commands, replies.len());
-                self.answer_all(formed, &mismatch, flight);
+                let mismatch = format!("{} commands received {} replies", batch.commands, replies.len());
+                self.answer_all(batch, &mismatch, in_flight);
             }
-            Attempt::Stopped(reason) => self.answer_all(formed, &reason, flight),
-            Attempt::NotDone(RetryReason::Overloaded) => self.shed(formed, flight),
-            Attempt::NotDone(reason) => self.again(formed.calls, Some(reason), flight),
-            Attempt::Unknown => self.again(formed.calls, None, flight),
+            Attempt::Stopped(reason) => self.answer_all(batch, &reason, in_flight),
+            Attempt::NotDone(RetryReason::Overloaded) => self.shed(batch, in_flight),
+            Attempt::NotDone(reason) => self.again(batch.requests, Some(reason), in_flight),
+            Attempt::Unknown => self.again(batch.requests, None, in_flight),
         }
     }
 
-    fn answer_all(&self, formed: Formed<RT>, stopped: &str, flight: Flight) {
-        self.landed(flight, |_| ());
-        for call in formed.calls {
-            call.answer(Err(SubmitError::Stopped(stopped.to_owned())));
+    fn answer_all(&self, batch: Formed<RT>, stopped: &str, in_flight: Flight) {
+        self.landed(in_flight, |_| ());
+        for request in batch.requests {
+            request.answer(Err(SubmitError::Stopped(stopped.to_owned())));
         }
     }
 
-    /// The leader has no room for calls of this class. Sent again and again, they would find room by coming most often.
-    fn shed(&self, formed: Formed<RT>, flight: Flight) {
-        let (unknown, not_done): (Vec<_>, Vec<_>) = formed.calls.into_iter().partition(|call| call.may_have_happened);
-        for call in not_done {
-            call.answer(Err(self.retry(RetryReason::Overloaded)));
+    /// Rejects a batch that the leader shed; retrying it would reward the most frequent sender.
+    /// Only requests that may already have taken effect are retried.
+    fn shed(&self, batch: Formed<RT>, in_flight: Flight) {
+        let (unknown, not_done): (Vec<_>, Vec<_>) = batch.requests.into_iter().partition(|request| request.may_have_happened);
+        for request in not_done {
+            request.answer(Err(self.retry(RetryReason::Overloaded)));
         }
         if unknown.is_empty() {
-            self.landed(flight, |_| ());
+            self.landed(in_flight, |_| ());
         } else {
-            self.again(unknown, Some(RetryReason::Overloaded), flight);
+            self.again(unknown, Some(RetryReason::Overloaded), in_flight);
         }
     }
 
-    /// Back to their places in line. `not_done`: nothing happened, for this reason.
-    fn again(&self, calls: Vec<Call<RT>>, not_done: Option<RetryReason>, flight: Flight) {
-        // The next leader is asked at once: a pause would be most of what a hand-over costs.
-        let is_same_leader = self.target.leadership().current() == Some(flight.under);
-        let stopped = self.landed(flight, |queue| {
-            queue.flights.failed(flight);
-            // Looked at together with the push: a call that is queued after the stop would wait for ever.
+    /// Re-queues requests in their original order. `not_done` is set if the attempt had no effect.
+    fn again(&self, requests: Vec<Call<RT>>, not_done: Option<RetryReason>, in_flight: Flight) {
+        // Retry with a new leader at once: a pause would dominate the cost of a leadership
+        // transfer.
+        let is_same_leader = self.target.leadership().current() == Some(in_flight.leader_term);
+        let stopped = self.landed(in_flight, |queue| {
+            queue.in_flight_batches.failed(in_flight);
+            // Check under the same lock as the push: a request queued after the stop would hang.
             if let Some(reason) = &queue.stopped {
-                return Some((reason.clone(), calls));
+                return Some((reason.clone(), requests));
             }
-            for mut call in calls.into_iter().rev() {
+            for mut request in requests.into_iter().rev() {
                 match not_done {
-                    Some(_) if !call.may_have_happened => call.progress.take_back(),
+                    Some(_) if !request.may_have_happened => request.progress.take_back(),
                     Some(_) => {}
-                    None => call.may_have_happened = true,
+                    None => request.may_have_happened = true,
                 }
-                queue.lines.put_back(call);
+                queue.lanes.put_back(request);
             }
-            queue.last_failure = not_done.map(|reason| (reason, flight.under)).or(queue.last_failure);
+            queue.last_failure = not_done.map(|reason| (reason, in_flight.leader_term)).or(queue.last_failure);
             if is_same_leader {
                 queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
             }
             None
         });
         match stopped {
-            // Outside the lock: an answer wakes whoever waits for it.
-            Some((reason, calls)) => {
-                calls.into_iter().for_each(|call| call.answer(Err(SubmitError::Stopped(reason.clone()))));
+            // Respond outside the lock, because that wakes the waiting tasks.
+            Some((reason, requests)) => {
+                requests.into_iter().for_each(|request| request.answer(Err(SubmitError::Stopped(reason.clone()))));
             }
             None if not_done.is_none() => self.metrics.batches_repeated.add(1),
             None => {}
         }
     }
 
-    fn landed<R>(&self, flight: Flight, with_queue: impl FnOnce(&mut Queue<RT>) -> R) -> R {
+    fn landed<R>(&self, in_flight: Flight, with_queue: impl FnOnce(&mut Queue<RT>) -> R) -> R {
         let mut queue = self.queue();
-        queue.flights.land(flight);
+        queue.in_flight_batches.land(in_flight);
         let result = with_queue(&mut queue);
-        self.metrics.entries_in_flight.set(queue.flights.under_way());
-        self.metrics.queued_commands.set(queue.lines.waiting());
+        self.metrics.entries_in_flight.set(queue.in_flight_batches.count());
+        self.metrics.queued_commands.set(queue.lanes.waiting());
         result
     }
 }

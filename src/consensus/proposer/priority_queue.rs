@@ -1,16 +1,18 @@
-//! Who waits to be proposed, and who is next.
+//! Priority queue of pending proposals.
 //!
-//! There is a line for each class, and the lines are served in the order of the classes: money does not wait behind new orders,
-//! and neither waits behind batches. Within a line, who came first is first. So what is lower waits as long as there is something
-//! higher; it is let in only up to its bound, and whoever waits in vain is told so at the deadline (`NOT_IN_TIME`).
+//! Each priority class has a FIFO lane, and the lanes are served in strict priority order: payments
+//! never wait behind new orders, and neither waits behind batches. A low lane can therefore starve.
+//! Admission control bounds its length, and a request that is still queued at its deadline fails
+//! with `NOT_IN_TIME`.
 //!
-//! Whoever makes a unary call has the answers that it builds on, so nothing is lost when a payment overtakes an order. On a stream
-//! a batch may build on one before it that is not answered: a payment that overtook its order would find none, and be owed back.
-//! Therefore a stream's batch stands in no better line than the unanswered ones before it ([`StreamOrder`]), and those of one
-//! line are proposed in the order in which they came, also when they are proposed again ([`Open::streams`]). The commands of one
-//! call are never parted.
+//! A unary client already has the responses that its request depends on, so a payment may safely
+//! overtake an order. On a stream, a batch may depend on an earlier one that is still pending: a
+//! payment that overtook its order would find no order and become a refund due. So a stream's batch
+//! never enters a higher lane than the stream's pending batches ([`StreamOrder`]), and a lane's
+//! stream batches are proposed in arrival order, even on a retry ([`Open::streams`]). A request's
+//! commands are never split.
 //!
-//! Not here: who is let in (`admission`), and when the next entry is formed (`proposer`).
+//! Load shedding is in `admission`, and the timing of batches in the parent module.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -21,60 +23,62 @@ use openraft::AsyncRuntime;
 use super::request::Call;
 use crate::consensus::admission::Class;
 
-const LINES: usize = Class::ALL.len();
+const LANES: usize = Class::ALL.len();
 
-/// The batches of one stream that are let in and not answered. Clones are of the same stream.
+/// Ordering state of one stream: its admitted batches that have no response yet. Clones refer to
+/// the same stream.
 #[derive(Debug, Clone, Default)]
 pub struct StreamOrder(Arc<Unanswered>);
 
 #[derive(Debug, Default)]
 struct Unanswered {
-    /// By the line that they stand in, or stood in before they left it.
-    lines: [AtomicUsize; LINES],
-    on_their_way: AtomicUsize,
+    /// Pending batches per lane, whether queued or in flight.
+    lanes: [AtomicUsize; LANES],
+    in_flight: AtomicUsize,
 }
 
 impl StreamOrder {
-    /// A place in the line of `class`, or in the worst one in which an earlier batch is. Called in the order of the batches.
+    /// Assigns a slot in the lane of `class`, or in the lowest lane that holds an earlier batch of
+    /// this stream. Must be called in stream order.
     pub(crate) fn stand(&self, class: Class) -> Turn {
-        let worst = Class::ALL.into_iter().rev().find(|line| self.has_unanswered(*line));
-        let line = worst.map_or(class, |worst| worst.max(class));
-        self.0.lines[line as usize].fetch_add(1, Ordering::AcqRel);
-        Turn { stream: self.clone(), line, is_on_its_way: false }
+        let lowest = Class::ALL.into_iter().rev().find(|lane| self.has_unanswered(*lane));
+        let lane = lowest.map_or(class, |lowest| lowest.max(class));
+        self.0.lanes[lane as usize].fetch_add(1, Ordering::AcqRel);
+        Turn { stream: self.clone(), lane, is_in_flight: false }
     }
 
-    fn has_unanswered(&self, line: Class) -> bool {
-        self.0.lines[line as usize].load(Ordering::Acquire) > 0
+    fn has_unanswered(&self, lane: Class) -> bool {
+        self.0.lanes[lane as usize].load(Ordering::Acquire) > 0
     }
 }
 
-/// A stream's batch, from when it was let in until it is answered.
+/// A stream batch's position in the queue, held from admission until its response.
 pub(crate) struct Turn {
     stream: StreamOrder,
-    line: Class,
-    is_on_its_way: bool,
+    lane: Class,
+    is_in_flight: bool,
 }
 
 impl Turn {
-    pub(crate) fn line(&self) -> Class {
-        self.line
+    pub(crate) fn lane(&self) -> Class {
+        self.lane
     }
 
-    /// Nothing of its stream that came before it is on its way, or waits in a better line.
+    /// Whether no earlier batch of the stream is in flight or queued in a higher lane.
     fn is_first(&self) -> bool {
         let stream = &self.stream;
-        let is_behind = Class::ALL.into_iter().any(|line| line < self.line && stream.has_unanswered(line));
-        !is_behind && stream.0.on_their_way.load(Ordering::Acquire) == 0
+        let is_behind = Class::ALL.into_iter().any(|lane| lane < self.lane && stream.has_unanswered(lane));
+        !is_behind && stream.0.in_flight.load(Ordering::Acquire) == 0
     }
 
     pub(crate) fn leave(&mut self) {
-        self.is_on_its_way = true;
-        self.stream.0.on_their_way.fetch_add(1, Ordering::AcqRel);
+        self.is_in_flight = true;
+        self.stream.0.in_flight.fetch_add(1, Ordering::AcqRel);
     }
 
     fn come_back(&mut self) {
-        if std::mem::take(&mut self.is_on_its_way) {
-            self.stream.0.on_their_way.fetch_sub(1, Ordering::AcqRel);
+        if std::mem::take(&mut self.is_in_flight) {
+            self.stream.0.in_flight.fetch_sub(1, Ordering::AcqRel);
         }
     }
 }
@@ -82,60 +86,60 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         self.come_back();
-        self.stream.0.lines[self.line as usize].fetch_sub(1, Ordering::AcqRel);
+        self.stream.0.lanes[self.lane as usize].fetch_sub(1, Ordering::AcqRel);
     }
 }
 
-/// In the order in which they came.
+/// The requests of one lane, in arrival order.
 struct Line<RT: AsyncRuntime> {
     alone: VecDeque<Call<RT>>,
-    /// Of streams: apart, because they may have to wait while the others may go.
+    /// Stream requests are kept apart, because they may have to wait while unary ones proceed.
     of_streams: VecDeque<Call<RT>>,
 }
 
-/// Who may go now.
+/// The lanes and streams whose requests may be dequeued now.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Open {
-    pub(crate) lines: [bool; LINES],
+    pub(crate) lanes: [bool; LANES],
     pub(crate) streams: Streams,
 }
 
-/// Whose batches may go now, of all streams.
+/// The streams whose batches may be dequeued now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Streams {
-    /// Those under way were proposed, or will be, before what is taken now.
+    /// All streams: the batches in flight are certain to be proposed before the next one.
     All,
-    /// Those of whom nothing is under way: what is sent later may arrive sooner.
+    /// Only streams with nothing in flight, because forwarded batches can overtake each other.
     Back,
     None,
 }
 
 impl Open {
-    pub(crate) fn only(self, line: Class) -> Self {
-        Self { lines: Class::ALL.map(|other| other == line), ..self }
+    pub(crate) fn only(self, lane: Class) -> Self {
+        Self { lanes: Class::ALL.map(|other| other == lane), ..self }
     }
 }
 
 pub(crate) struct Lines<RT: AsyncRuntime> {
-    lines: [Line<RT>; LINES],
-    /// Commands in each line.
-    waiting: [usize; LINES],
-    /// Calls that peers sent: whether there are any is asked before each batch.
+    lanes: [Line<RT>; LANES],
+    /// Number of queued commands in each lane.
+    waiting: [usize; LANES],
+    /// Number of requests from peers. It is kept because it is checked before each batch.
     from_peers: usize,
     arrivals: u64,
 }
 
 impl<RT: AsyncRuntime> Lines<RT> {
     pub(crate) fn new() -> Self {
-        let line = || Line { alone: VecDeque::new(), of_streams: VecDeque::new() };
-        Self { lines: std::array::from_fn(|_| line()), waiting: [0; LINES], from_peers: 0, arrivals: 0 }
+        let lane = || Line { alone: VecDeque::new(), of_streams: VecDeque::new() };
+        Self { lanes: std::array::from_fn(|_| lane()), waiting: [0; LANES], from_peers: 0, arrivals: 0 }
     }
 
-    pub(crate) fn waiting(&self) -> [usize; LINES] {
+    pub(crate) fn waiting(&self) -> [usize; LANES] {
         self.waiting
     }
 
-    /// In all lines.
+    /// Number of queued commands in all lanes.
     pub(crate) fn commands(&self) -> usize {
         self.waiting.iter().sum()
     }
@@ -148,67 +152,67 @@ impl<RT: AsyncRuntime> Lines<RT> {
         self.commands() == 0
     }
 
-    /// Behind all others of its line.
-    pub(crate) fn push(&mut self, mut call: Call<RT>, stream: Option<&StreamOrder>) {
-        call.turn = stream.map(|stream| stream.stand(call.class));
+    /// Appends the request to its lane.
+    pub(crate) fn push(&mut self, mut request: Call<RT>, stream: Option<&StreamOrder>) {
+        request.slot = stream.map(|stream| stream.stand(request.class));
         self.arrivals += 1;
-        call.arrival = self.arrivals;
-        self.count_in(&call);
-        self.line_of(&call).push_back(call);
+        request.arrival = self.arrivals;
+        self.count_in(&request);
+        self.line_of(&request).push_back(request);
     }
 
-    /// Where it stood before it was proposed.
-    pub(crate) fn put_back(&mut self, mut call: Call<RT>) {
-        call.turn.iter_mut().for_each(Turn::come_back);
-        self.count_in(&call);
-        let line = self.line_of(&call);
-        let at = line.partition_point(|other| other.arrival < call.arrival);
-        line.insert(at, call);
+    /// Re-queues a request at its original position after a failed attempt.
+    pub(crate) fn put_back(&mut self, mut request: Call<RT>) {
+        request.slot.iter_mut().for_each(Turn::come_back);
+        self.count_in(&request);
+        let lane = self.line_of(&request);
+        let at = lane.partition_point(|other| other.arrival < request.arrival);
+        lane.insert(at, request);
     }
 
-    /// The next call, if `fits` says that it may come along.
-    pub(crate) fn next(&mut self, open: Open, fits: impl FnOnce(&Call<RT>) -> bool) -> Option<Call<RT>> {
-        let open_lines = self.lines.iter_mut().zip(open.lines).filter(|(_, is_open)| *is_open);
-        let (line, at) = open_lines.map(|(line, _)| line.first(open.streams)).find_map(|first| first)?;
-        let call = line.get(at).is_some_and(fits).then(|| line.remove(at))??;
-        self.count_out(&call);
-        Some(call)
+    /// Dequeues the highest-priority eligible request, if `fits` accepts it for the batch.
+    pub(crate) fn next(&mut self, eligible: Open, fits: impl FnOnce(&Call<RT>) -> bool) -> Option<Call<RT>> {
+        let open_lanes = self.lanes.iter_mut().zip(eligible.lanes).filter(|(_, is_open)| *is_open);
+        let (lane, at) = open_lanes.map(|(lane, _)| lane.first(eligible.streams)).find_map(|first| first)?;
+        let request = lane.get(at).is_some_and(fits).then(|| lane.remove(at))??;
+        self.count_out(&request);
+        Some(request)
     }
 
-    /// Takes out all that `is_out` is true of.
+    /// Removes and returns all requests that match `is_out`.
     pub(crate) fn take(&mut self, is_out: impl Fn(&Call<RT>) -> bool) -> Vec<Call<RT>> {
         let mut out = Vec::new();
-        for line in self.lines.iter_mut().flat_map(|line| [&mut line.alone, &mut line.of_streams]) {
-            if line.iter().any(&is_out) {
-                let (taken, waiting): (VecDeque<_>, _) = std::mem::take(line).into_iter().partition(&is_out);
-                *line = waiting;
+        for lane in self.lanes.iter_mut().flat_map(|lane| [&mut lane.alone, &mut lane.of_streams]) {
+            if lane.iter().any(&is_out) {
+                let (taken, waiting): (VecDeque<_>, _) = std::mem::take(lane).into_iter().partition(&is_out);
+                *lane = waiting;
                 out.extend(taken);
             }
         }
-        out.iter().for_each(|call| self.count_out(call));
+        out.iter().for_each(|request| self.count_out(request));
         out
     }
 
-    fn count_in(&mut self, call: &Call<RT>) {
-        self.waiting[call.line() as usize] += call.count;
-        self.from_peers += usize::from(call.from_peer);
+    fn count_in(&mut self, request: &Call<RT>) {
+        self.waiting[request.lane() as usize] += request.count;
+        self.from_peers += usize::from(request.from_peer);
     }
 
-    fn count_out(&mut self, call: &Call<RT>) {
-        self.waiting[call.line() as usize] -= call.count;
-        self.from_peers -= usize::from(call.from_peer);
+    fn count_out(&mut self, request: &Call<RT>) {
+        self.waiting[request.lane() as usize] -= request.count;
+        self.from_peers -= usize::from(request.from_peer);
     }
 
-    fn line_of(&mut self, call: &Call<RT>) -> &mut VecDeque<Call<RT>> {
-        let line = &mut self.lines[call.line() as usize];
-        if call.turn.is_some() { &mut line.of_streams } else { &mut line.alone }
+    fn line_of(&mut self, request: &Call<RT>) -> &mut VecDeque<Call<RT>> {
+        let lane = &mut self.lanes[request.lane() as usize];
+        if request.slot.is_some() { &mut lane.of_streams } else { &mut lane.alone }
     }
 }
 
 impl<RT: AsyncRuntime> Line<RT> {
-    /// Who came first, of those who may go, and where it stands.
+    /// Returns the queue and the position of the oldest eligible request.
     fn first(&mut self, streams: Streams) -> Option<(&mut VecDeque<Call<RT>>, usize)> {
-        let alone = self.alone.front().map(|call| call.arrival);
+        let alone = self.alone.front().map(|request| request.arrival);
         match (alone, self.first_of_streams(streams)) {
             (None, None) => None,
             (Some(alone), Some(at)) if self.of_streams[at].arrival < alone => Some((&mut self.of_streams, at)),
@@ -222,16 +226,17 @@ impl<RT: AsyncRuntime> Line<RT> {
             Streams::All => (!self.of_streams.is_empty()).then_some(0),
             Streams::None => None,
             Streams::Back => {
-                // An answer that comes meanwhile may free a stream: nothing overtakes what was passed over.
-                let mut passed_over: Vec<&StreamOrder> = Vec::new();
-                self.of_streams.iter().position(|call| {
-                    let Some(turn) = &call.turn else { return true };
-                    if passed_over.iter().any(|stream| Arc::ptr_eq(&stream.0, &turn.stream.0)) {
+                // A concurrent response may unblock a stream during the scan. Remember the skipped
+                // streams, so that no later batch overtakes a skipped one.
+                let mut skipped: Vec<&StreamOrder> = Vec::new();
+                self.of_streams.iter().position(|request| {
+                    let Some(slot) = &request.slot else { return true };
+                    if skipped.iter().any(|stream| Arc::ptr_eq(&stream.0, &slot.stream.0)) {
                         return false;
                     }
-                    let is_first = turn.is_first();
+                    let is_first = slot.is_first();
                     if !is_first {
-                        passed_over.push(&turn.stream);
+                        skipped.push(&slot.stream);
                     }
                     is_first
                 })
@@ -245,17 +250,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_of_a_stream_stands_behind_its_unanswered_ones_and_in_its_own_line_when_they_are_answered() {
+    fn stream_batch_never_enters_a_higher_lane_than_its_pending_predecessors() {
         let stream = StreamOrder::default();
         let orders = stream.stand(Class::Batch);
         let payment = stream.stand(Class::Confirmation);
-        assert_eq!((orders.line(), payment.line()), (Class::Batch, Class::Batch), "the order may be what is paid");
-        assert_eq!(StreamOrder::default().stand(Class::Confirmation).line(), Class::Confirmation, "another stream");
+        assert_eq!((orders.lane(), payment.lane()), (Class::Batch, Class::Batch), "the payment may be for that order");
+        assert_eq!(StreamOrder::default().stand(Class::Confirmation).lane(), Class::Confirmation, "another stream");
         drop(orders);
-        assert_eq!(stream.stand(Class::Confirmation).line(), Class::Batch, "a payment is before it");
+        assert_eq!(stream.stand(Class::Confirmation).lane(), Class::Batch, "an earlier payment is still in that lane");
         drop(payment);
         let payment = stream.stand(Class::Confirmation);
-        assert_eq!(payment.line(), Class::Confirmation);
-        assert_eq!(stream.stand(Class::NewOrder).line(), Class::NewOrder, "what is worse overtakes nothing");
+        assert_eq!(payment.lane(), Class::Confirmation);
+        assert_eq!(stream.stand(Class::NewOrder).lane(), Class::NewOrder, "a lower class keeps its own lane");
     }
 }

@@ -1,4 +1,4 @@
-//! Where the proposer's batches go: into this node's openraft, or over a link to the leader.
+//! The production [`Target`]: proposes to the local openraft, or forwards to the leader.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -35,7 +35,7 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     pub(crate) links: Arc<Links<P>>,
     pub(crate) time: Arc<AgreedTime<RT>>,
     pub(crate) last_stamp: AtomicU64,
-    /// How long a leader that no majority answers still counts as one.
+    /// How long a leader without quorum contact still counts as the leader.
     pub(crate) lease: Duration,
     #[cfg(feature = "planted-bugs")]
     pub(crate) ledger: S,
@@ -44,7 +44,8 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
-    /// Never goes back on one node; the ledger clamps what another leader stamped before.
+    /// Timestamp for the next entry. It is monotonic on this node; the ledger clamps it against the
+    /// timestamps of earlier leaders.
     fn stamp(&self) -> LedgerTime {
         let LedgerTime(now) = self.time.now();
         LedgerTime(self.last_stamp.fetch_max(now, Ordering::Relaxed).max(now))
@@ -74,7 +75,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         if let Some(replies) = early.flatten() {
             return (Attempt::Done { term, replies }, None);
         }
-        // A write in flight has no time-out of its own: on a leader without a quorum it may wait for ever.
+        // A write in flight has no timeout of its own, and can hang on a leader without a quorum.
         let lost = self.leadership().lost(*self.raft.node_id(), term);
         let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {
@@ -84,7 +85,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
                 return (Attempt::Done { term, replies }, None);
             }
             Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Attempt::NotDone(RetryReason::NoLeader),
-            // Discarded here; it may be on the new leader, and be committed there.
+            // The entry was discarded here, but the new leader may have it and commit it.
             Select2::First(Ok(Err(_))) | Select2::Second(()) => Attempt::Unknown,
             Select2::First(Err(_)) => return (Attempt::Stopped("consensus has stopped".into()), None),
         };
@@ -99,7 +100,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let Some(member) = leadership.member(leader) else { return Attempt::NotDone(RetryReason::NoLeader) };
         let request = ProposeRequest { commands: commands.iter().map(command_to_proto).collect() };
         let link = self.links.to(leader, &member);
-        // A leader that is paused sends no reset; the election that replaces it ends the wait.
+        // A paused leader sends no reset, so the election that replaces it ends the wait.
         match TypeConfig::<RT>::select2(link.propose(request, within), leadership.lost(leader, term)).await {
             Select2::First(Ok(response)) => forwarded(response),
             Select2::First(Err(LinkError::Unreachable(_) | LinkError::Refused(_))) => {
@@ -115,7 +116,7 @@ fn forwarded(response: ProposeResponse) -> Attempt {
         Some(propose_response::Result::Proposed(proposed)) => match codec::replies_from_wire(&proposed.replies) {
             Ok(replies) => Attempt::Done { term: proposed.term, replies },
             Err(error) => {
-                tracing::error!(event = "peer_nonsense", %error, "the leader's answer makes no sense");
+                tracing::error!(event = "peer_nonsense", %error, "received an invalid response from the leader");
                 Attempt::Unknown
             }
         },

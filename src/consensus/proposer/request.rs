@@ -1,4 +1,4 @@
-//! One call of `submit` on its way through the proposer, and those that go together.
+//! A submitted request, its state in the proposer, and a batch of such requests.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -16,10 +16,10 @@ use crate::domain::{Command, Outcome, Reply};
 
 pub(crate) type Answer = Result<Submitted, SubmitError>;
 
-/// Who sent a call.
+/// The origin of a request.
 pub(crate) enum Sender<'a> {
     Caller,
-    /// A caller who goes on without waiting for the answer.
+    /// A streaming client, which sends more without waiting for the response.
     Stream(&'a StreamOrder),
     Peer,
 }
@@ -28,7 +28,7 @@ const QUEUED: u8 = 0;
 const PROPOSED: u8 = 1;
 const GIVEN_UP: u8 = 2;
 
-/// Settles who was first: the caller's deadline, or the batch that took the call along.
+/// Resolves the race between the request's deadline and the batch that proposes it.
 pub(crate) struct Progress(AtomicU8);
 
 impl Progress {
@@ -36,12 +36,12 @@ impl Progress {
         Arc::new(Self(AtomicU8::new(QUEUED)))
     }
 
-    /// False if the caller gave up before.
+    /// Marks the request as proposed. Returns false if the caller has already given up.
     pub(crate) fn propose(&self) -> bool {
         self.0.compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire) != Err(GIVEN_UP)
     }
 
-    /// Only after an attempt that surely did nothing, and only if no earlier one may have.
+    /// Marks the request as queued again. Valid only if no attempt so far can have taken effect.
     pub(crate) fn take_back(&self) {
         let _ = self.0.compare_exchange(PROPOSED, QUEUED, Ordering::AcqRel, Ordering::Acquire);
     }
@@ -50,7 +50,7 @@ impl Progress {
         self.0.load(Ordering::Acquire) == GIVEN_UP
     }
 
-    /// True if it was surely never proposed, and now never will be.
+    /// Abandons the request. Returns true if it was never proposed; it then never will be.
     pub(crate) fn give_up(&self) -> bool {
         self.0.compare_exchange(QUEUED, GIVEN_UP, Ordering::AcqRel, Ordering::Acquire).is_ok()
     }
@@ -58,68 +58,68 @@ impl Progress {
 
 pub(crate) struct Call<RT: AsyncRuntime> {
     pub(crate) commands: Vec<Command>,
-    /// Of `commands`; stays when they are on their way.
+    /// Length of `commands`. It stays valid while they are moved out for an attempt.
     pub(crate) count: usize,
     pub(crate) class: Class,
-    /// Of the stream that it came on, if it came on one.
-    pub(crate) turn: Option<Turn>,
-    /// Its number among all that came.
+    /// Set if the request came from a stream.
+    pub(crate) slot: Option<Turn>,
+    /// Sequence number in arrival order.
     pub(crate) arrival: u64,
     pub(crate) queued_at: InstantOf<TypeConfig<RT>>,
     pub(crate) deadline: InstantOf<TypeConfig<RT>>,
     pub(crate) progress: Arc<Progress>,
     pub(crate) may_have_happened: bool,
-    /// From another node: answered, never sent on.
+    /// The request came from another node, so it is never forwarded.
     pub(crate) from_peer: bool,
-    pub(crate) answer: oneshot::Sender<Answer>,
+    pub(crate) responder: oneshot::Sender<Answer>,
 }
 
 impl<RT: AsyncRuntime> Call<RT> {
-    pub(crate) fn line(&self) -> Class {
-        self.turn.as_ref().map_or(self.class, Turn::line)
+    pub(crate) fn lane(&self) -> Class {
+        self.slot.as_ref().map_or(self.class, Turn::lane)
     }
 
     pub(crate) fn answer(self, answer: Answer) {
         // The caller may have hung up.
-        let _ = self.answer.send(answer);
+        let _ = self.responder.send(answer);
     }
 }
 
-/// Calls whose commands become one entry.
+/// Requests whose commands become one log entry.
 pub(crate) struct Formed<RT: AsyncRuntime> {
-    pub(crate) calls: Vec<Call<RT>>,
-    /// Of all calls.
+    pub(crate) requests: Vec<Call<RT>>,
+    /// Total number of commands.
     pub(crate) commands: usize,
 }
 
 impl<RT: AsyncRuntime> Formed<RT> {
-    /// All commands in their order; moved, not copied.
+    /// Moves all commands out, in order, without copying them.
     pub(crate) fn take_commands(&mut self) -> Vec<Command> {
-        if let [call] = self.calls.as_mut_slice() {
-            return std::mem::take(&mut call.commands);
+        if let [request] = self.requests.as_mut_slice() {
+            return std::mem::take(&mut request.commands);
         }
         let mut commands = Vec::with_capacity(self.commands);
-        for call in &mut self.calls {
-            commands.append(&mut call.commands);
+        for request in &mut self.requests {
+            commands.append(&mut request.commands);
         }
         commands
     }
 
-    /// After an attempt that may have to be made again.
+    /// Returns the commands to their requests after an attempt that may need a retry.
     pub(crate) fn put_back(&mut self, commands: Option<Vec<Command>>) {
         let Some(commands) = commands else { return };
         let mut commands = commands.into_iter();
-        for call in &mut self.calls {
-            call.commands = commands.by_ref().take(call.count).collect();
+        for request in &mut self.requests {
+            request.commands = commands.by_ref().take(request.count).collect();
         }
     }
 
     pub(crate) fn is_of_streams(&self) -> bool {
-        self.calls.iter().any(|call| call.turn.is_some())
+        self.requests.iter().any(|request| request.slot.is_some())
     }
 
     pub(crate) fn latest_deadline(&self) -> Option<InstantOf<TypeConfig<RT>>> {
-        self.calls.iter().map(|call| call.deadline).max()
+        self.requests.iter().map(|request| request.deadline).max()
     }
 }
 
@@ -135,8 +135,9 @@ pub(crate) fn count_outcome(metrics: &Metrics, answer: &Answer) {
     }
 }
 
-/// An earlier attempt at the same command may still be on its way to a leader, and be done when its refusal has passed. A caller
-/// may be told *refused* only of what never happens.
+/// Whether the reply is a refusal that a later ledger state could lift. An earlier attempt at the
+/// same command may still be in flight and succeed then, and a client may be told *refused* only if
+/// the command never takes effect.
 pub(crate) fn may_yet_be_done(reply: &Reply) -> bool {
     matches!(reply.outcome, Outcome::Refused(refusal) if refusal.may_pass())
 }

@@ -1,5 +1,7 @@
-//! Where the proposer's batches go, and how an attempt at one ends. Apart from openraft, so that the rules of the queue can be read,
-//! and tested, without it; `raft_target` is the real one.
+//! The destination of the proposer's batches, and the outcome of one attempt.
+//!
+//! The trait keeps openraft out of the queueing logic, so that the logic can be read and tested
+//! alone. `raft_target` is the production implementation.
 
 use std::time::Duration;
 
@@ -10,28 +12,29 @@ use crate::consensus::api::RetryReason;
 use crate::consensus::health::leadership::Leadership;
 use crate::domain::{Command, Reply};
 
-/// How one attempt at a batch ended.
+/// The outcome of one attempt to commit a batch.
 #[derive(Debug)]
 pub(crate) enum Attempt {
     Done {
         term: u64,
         replies: Vec<Reply>,
     },
-    /// Surely not proposed.
+    /// The batch was certainly not proposed.
     NotDone(RetryReason),
-    /// May have been proposed, may be committed yet.
+    /// The batch may have been proposed, and may yet be committed.
     Unknown,
-    /// This node cannot go on.
+    /// This node has stopped.
     Stopped(String),
 }
 
 pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
     fn leadership(&self) -> Leadership<RT>;
 
-    /// As leader: without a majority nothing that it proposes is done.
+    /// Whether this node, as leader, is in contact with a quorum, without which it commits nothing.
     fn hears_a_majority(&self) -> bool;
 
-    /// Proposes in this node, which leads in `term`. Drops `sent` when its place before all that is proposed later is certain.
+    /// Proposes on this node, the leader of `term`. Drops `sent` once the entry is certain to
+    /// precede all later proposals.
     fn propose(
         &self,
         term: u64,
@@ -39,9 +42,9 @@ pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
         sent: oneshot::Sender<()>,
     ) -> impl Future<Output = (Attempt, Returned)> + Send;
 
-    /// Sends to another node, which leads in `term`.
+    /// Forwards to another node, the leader of `term`.
     fn forward(&self, leader: u64, term: u64, commands: &[Command], within: Duration) -> impl Future<Output = Attempt> + Send;
 }
 
-/// The commands of an attempt that may have to be made again.
+/// The commands of an attempt that may need a retry.
 pub(crate) type Returned = Option<Vec<Command>>;

@@ -1,4 +1,5 @@
-//! openraft's configuration from the node's settings. What is fixed here is fixed for safety, or nobody's business to set.
+//! openraft configuration, built from the node's settings. The values fixed here are required for
+//! safety or need no tuning.
 
 use std::time::Duration;
 
@@ -10,13 +11,13 @@ use crate::limits;
 fn millis(name: &str, duration: Duration) -> Result<u64, StartError> {
     match u64::try_from(duration.as_millis()) {
         Ok(millis) if millis > 0 => Ok(millis),
-        _ => Err(StartError::Settings(format!("{name} must be at least a millisecond, is {duration:?}"))),
+        _ => Err(StartError::Settings(format!("{name} must be at least 1 ms, but is {duration:?}"))),
     }
 }
 
 pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError> {
     if settings.node_id == 0 {
-        return Err(StartError::Settings("node_id must not be 0: that stands for nobody".into()));
+        return Err(StartError::Settings("node_id must not be 0, which means \"no node\"".into()));
     }
     if settings.entries_in_flight_max == 0 {
         return Err(StartError::Settings("entries_in_flight_max must be at least 1".into()));
@@ -27,27 +28,28 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         heartbeat_interval: millis("heartbeat", settings.heartbeat)?,
         election_timeout_min: millis("election_timeout_min", settings.election_timeout_min)?,
         election_timeout_max,
-        // With it on, a leader that is restarted before its last append was synced writes other commands under log ids that
-        // its followers hold already: the simulation test `with_leader_restore_on_replicas_diverge`.
+        // With leader restore, a leader that restarts before its last append is synced writes
+        // different commands under log ids that its followers already hold. See the simulation test
+        // `leader_restore_makes_replicas_diverge`.
         enable_leader_restore: Some(false),
         enable_pre_vote: Some(true),
-        // A leader that reaches nobody's answers falls silent, so that a majority which hears it may elect another. The
-        // least that openraft accepts: its lease and an election.
+        // A leader that receives no responses stops its heartbeats, so that a quorum that still
+        // hears it can elect another. This is openraft's minimum: a lease plus an election timeout.
         quorum_loss_probe_interval: Some(2 * election_timeout_max),
-        // A log that went back is a lost disk: that node needs a new id, not a second chance.
+        // A reverted log means a lost disk: that node must rejoin with a new id.
         allow_log_reversion: Some(false),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(settings.snapshot_after_entries),
         max_in_snapshot_log_to_keep: settings.entries_kept_after_snapshot,
         replication_lag_threshold: settings.entries_kept_after_snapshot.saturating_add(settings.snapshot_after_entries),
         max_payload_entries: settings.append_entries_max,
         max_append_entries: Some(limits::APPEND_ENTRIES_MERGED_MAX),
-        install_snapshot_timeout: millis("snapshot time-out", limits::SNAPSHOT_INSTALL_WITHIN)?,
+        install_snapshot_timeout: millis("snapshot timeout", limits::SNAPSHOT_INSTALL_WITHIN)?,
         ..Config::default()
     };
     config.validate().map_err(|error| StartError::Settings(error.to_string()))
 }
 
-/// As it must never run: see [`Safeguard`](crate::consensus::api::Safeguard).
+/// Turns off a [`Safeguard`](crate::consensus::api::Safeguard). For tests only.
 #[cfg(debug_assertions)]
 pub(crate) fn without(safeguard: crate::consensus::api::Safeguard, config: Config) -> Config {
     use crate::consensus::api::Safeguard;

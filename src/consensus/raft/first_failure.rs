@@ -1,20 +1,21 @@
-//! The first failure of log or ledger that consensus met.
+//! Record of the first log or ledger failure.
 //!
-//! openraft ends on it and keeps its text alone; an operator must know whether the disk failed or what is on it is damaged.
+//! openraft stops on such a failure and keeps only its text, but an operator must know whether the
+//! cause was an I/O error or corruption.
 
 use std::io;
 use std::sync::{Arc, OnceLock};
 
 use crate::storage::StorageError;
 
-/// Cheap to clone; every clone is the same.
+/// Cheap to clone; clones share the record.
 #[derive(Clone, Default)]
 pub(crate) struct FirstFailure(Arc<OnceLock<StorageError>>);
 
 impl FirstFailure {
-    /// For openraft, after it is kept.
+    /// Records the error if it is the first, and converts it for openraft.
     pub(crate) fn keep(&self, error: StorageError) -> io::Error {
-        // Later ones follow from it.
+        // Later errors are consequences of the first.
         let _ = self.0.set(error.clone());
         io::Error::other(error)
     }

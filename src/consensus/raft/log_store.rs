@@ -1,11 +1,13 @@
-//! openraft's log over a [`LogStore`]: a tail in memory in front of the disk.
+//! openraft's log storage over a [`LogStore`], with the tail of the log cached in memory.
 //!
-//! An entry can be read when `append` returns and is reported flushed after its sync; until then, and for as long as the tail
-//! has room, it is served from memory, which is what replication and apply ask for. Older reads go to the disk.
+//! An entry is readable when `append` returns, and is reported as flushed after its sync. It stays
+//! in memory at least until then, which serves replication and apply. Older entries are read from
+//! disk.
 //!
-//! Everything before `tail.start` is on disk; everything from there on is in memory. All writes go through the store's one
-//! FIFO. The vote is synced before `save_vote` returns. The committed position may be lost: it is written with the next
-//! append, or by [`RaftLog::save_committed_now`] when there is none.
+//! Entries before `tail.start` are on disk; the rest are in memory. All writes go through the
+//! store's single FIFO. The vote is synced before `save_vote` returns. The commit position may be
+//! lost: it is written with the next append, or by [`RaftLog::save_committed_now`] if there is
+//! none.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -29,7 +31,7 @@ use crate::storage::{LogRecord, LogState as StoredState, LogStore, LogWrite, Sto
 pub(crate) struct RaftLog<L> {
     store: L,
     tail: Arc<Mutex<Tail>>,
-    /// Held while a write is made and queued, so that the order on disk is the order of the decisions.
+    /// Held while a write is built and queued, so that writes reach the disk in decision order.
     order: Arc<Mutex<()>>,
     failure: FirstFailure,
 }
@@ -42,15 +44,15 @@ impl<L: Clone> Clone for RaftLog<L> {
 
 struct Tail {
     entries: VecDeque<TailEntry>,
-    /// Log index of the first of `entries`, or of the next one to come.
+    /// Log index of the first of `entries`, or of the next entry if there is none.
     start: u64,
-    /// Of all entries.
+    /// Total size of `entries`.
     bytes: usize,
-    /// Appends made so far; the number of an append is how many came before it.
+    /// Number of appends so far, which is also the sequence number of the next one.
     appends: u64,
-    /// Appends before this one are on disk.
+    /// Appends with a lower sequence number are on disk.
     appends_synced: u64,
-    /// A read that a truncation overtook may find less than it was promised.
+    /// Number of truncations. A read that races with one may return fewer entries than expected.
     truncations: u64,
     last: Option<LogId>,
     purged: Option<LogId>,
@@ -77,7 +79,7 @@ impl Tail {
         }
     }
 
-    /// Makes room; what is not on disk yet stays.
+    /// Evicts the oldest entries down to the limits, but never an entry that is not yet synced.
     fn evict(&mut self) {
         while self.entries.len() > limits::LOG_TAIL_ENTRIES_MAX || self.bytes > limits::LOG_TAIL_BYTES_MAX {
             match self.entries.front() {
@@ -92,7 +94,7 @@ impl Tail {
         while self.next_index() > next {
             match self.entries.pop_back() {
                 Some(dropped) => self.bytes -= dropped.bytes,
-                // What remains to be dropped is on disk only.
+                // The remaining entries to drop are only on disk.
                 None => self.start = next,
             }
         }
@@ -104,13 +106,13 @@ impl Tail {
         while !self.entries.is_empty() && self.start <= through.index {
             self.drop_first();
         }
-        // A snapshot may be ahead of the log: the log goes on behind it.
+        // A snapshot may be ahead of the log; the log then continues after it.
         self.start = self.start.max(through.index + 1);
         self.purged = Some(through);
         self.last = self.last.max(Some(through));
     }
 
-    /// The entries of `range` that are in memory. At least one, if there is one, then as many as fit.
+    /// Returns the cached entries of `range`, up to `bytes_max` but at least one if any exists.
     fn entries(&self, range: Range<u64>, bytes_max: usize) -> Vec<Entry> {
         let skipped = range.start.saturating_sub(self.start);
         let wanted = range.end.saturating_sub(range.start.max(self.start));
@@ -127,7 +129,7 @@ impl Tail {
 }
 
 impl<L: LogStore> RaftLog<L> {
-    /// Also returns what the log held when it was opened.
+    /// Opens the log, and also returns its stored state.
     pub(crate) async fn open(store: L) -> Result<(Self, StoredState), StorageError> {
         let state = store.state().await?;
         let last = state.last.as_ref().map(wire::log_id_of);
@@ -152,7 +154,7 @@ impl<L: LogStore> RaftLog<L> {
         self.tail.lock()
     }
 
-    /// Shared with the ledger's adapter.
+    /// The failure record, which the state machine shares.
     pub(crate) fn failure(&self) -> &FirstFailure {
         &self.failure
     }
@@ -169,20 +171,20 @@ impl<L: LogStore> RaftLog<L> {
         self.tail().next_index()
     }
 
-    /// How far openraft has said that the log is committed, and the last entry: as of now, while openraft's metrics are as of
-    /// its last report. It says so here before it applies.
+    /// The current commit position and last entry. openraft's metrics lag behind these, because it
+    /// saves the commit position here before it applies.
     pub(crate) fn committed_and_last(&self) -> (Option<LogId>, Option<LogId>) {
         let tail = self.tail();
         (tail.committed, tail.last)
     }
 
-    /// How many appends are on disk, and how many were made.
+    /// Returns the number of synced appends and the number of all appends.
     pub(crate) fn appends_synced(&self) -> (u64, u64) {
         let tail = self.tail();
         (tail.appends_synced, tail.appends)
     }
 
-    /// Queues the committed position if the last appends did not take it along.
+    /// Queues a write of the commit position, unless an append has already carried it.
     pub(crate) fn save_committed_now(&self) {
         let _order = self.order();
         self.queue_committed();
@@ -196,11 +198,11 @@ impl<L: LogStore> RaftLog<L> {
             }
             tail.committed.as_ref().map(wire::position)
         };
-        // A failure shows in every later write; no answer waits for this one.
+        // No response depends on this write, and a failure shows in every later write.
         self.store.write(LogWrite::SaveCommitted(committed), Box::new(|_| ()));
     }
 
-    /// Queues and waits for the sync.
+    /// Queues a write and waits for its sync.
     async fn write_synced(&self, write: LogWrite) -> io::Result<()> {
         let (done, synced) = oneshot::channel();
         self.store.write(write, Box::new(move |result| drop(done.send(result))));
@@ -210,11 +212,11 @@ impl<L: LogStore> RaftLog<L> {
         }
     }
 
-    /// Consecutive entries from `range.start` on, at most up to its end, and at least one unless the log ends before. Reads
-    /// may stop early: at `bytes_max`, and where the tail begins.
+    /// Reads consecutive entries from the start of `range`: at least one, unless the log ends
+    /// before it. The read may stop early, at `bytes_max` or where the tail begins.
     ///
     /// # Errors
-    /// Also where a purge was faster; so the error is kept by whoever knows better.
+    /// A concurrent purge also causes an error, so the caller decides whether to record a failure.
     pub(crate) async fn read_some(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
         let (on_disk, truncations) = {
             let tail = self.tail();
@@ -234,16 +236,16 @@ impl<L: LogStore> RaftLog<L> {
             bytes += record.bytes.len();
             entries.push(decode(record, index)?);
         }
-        // Entries that are promised to be on disk must be there, unless they were cut off while we read.
+        // The entries must be on disk, unless they were truncated during the read.
         let is_short = (entries.len() as u64) < on_disk.end.saturating_sub(on_disk.start);
         if is_short && self.tail().truncations == truncations {
             let found = entries.len();
-            return Err(corrupt("log", format_args!("entries {on_disk:?} were asked for, {found} are there")));
+            return Err(corrupt("log", format_args!("requested entries {on_disk:?} but found {found}")));
         }
         Ok(entries)
     }
 
-    /// All entries of `range` that the log has.
+    /// Reads all entries of `range` that the log has.
     async fn read_all(&self, range: Range<u64>) -> Result<Vec<Entry>, StorageError> {
         let mut entries: Vec<Entry> = Vec::new();
         let mut next = range.start;
@@ -261,12 +263,12 @@ impl<L: LogStore> RaftLog<L> {
 
 fn decode(record: &LogRecord, index: u64) -> Result<Entry, StorageError> {
     if record.index != index {
-        return Err(corrupt("log", format_args!("entry {index} was asked for, {} came", record.index)));
+        return Err(corrupt("log", format_args!("requested entry {index} but read entry {}", record.index)));
     }
     let what = || format!("log entry {index}");
     let entry = wire::entry_from_record(&record.bytes).map_err(|error| corrupt(&what(), error))?;
     if entry.log_id.index != index {
-        return Err(corrupt(&what(), format_args!("it says that it is {}", entry.log_id.index)));
+        return Err(corrupt(&what(), format_args!("it contains index {}", entry.log_id.index)));
     }
     Ok(entry)
 }
@@ -297,17 +299,17 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
         Ok(self.tail().vote)
     }
 
-    /// For replication: one message.
+    /// Reads the entries for one replication message.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         match self.read_some(start..end, limits::APPEND_BYTES_MAX).await {
-            // A purge was faster: openraft sends a heartbeat for nothing, and a snapshot next. Only here may entries be
-            // missing; apply would skip a hole.
+            // After a concurrent purge, openraft sends an empty heartbeat and then a snapshot.
+            // Entries may be missing only here; apply would silently skip a gap.
             Err(_) if start < self.first_index() => Ok(Vec::new()),
             result => result.map_err(|error| self.failure.keep(error)),
         }
     }
 
-    /// For apply: a long replay is read piece by piece.
+    /// Reads entries for apply, in chunks, because a replay can be long.
     async fn entries_stream<RB>(&mut self, range: RB) -> impl Stream<Item = Result<Entry, io::Error>> + OptionalSend
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
@@ -335,9 +337,10 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
                     let mut ready = some.into_iter();
                     match ready.next() {
                         Some(entry) => Some((Ok(entry), Some((log, ready, rest)))),
-                        // What is committed is never cut off: an end here would be taken for the end of what there is to apply.
+                        // Committed entries are never truncated. Ending the stream here would look
+                        // as if everything had been applied.
                         None => {
-                            let missing = corrupt("log", format_args!("entries {rest:?} are not there"));
+                            let missing = corrupt("log", format_args!("entries {rest:?} are missing"));
                             Some((Err(log.failure.keep(missing)), None))
                         }
                     }
@@ -391,7 +394,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
             tail.appends += 1;
             for entry in entries {
                 if entry.log_id.index != tail.next_index() {
-                    return Err(io::Error::other(format!("entry {} does not follow the log's last", entry.log_id.index)));
+                    return Err(io::Error::other(format!("entry {} does not follow the last log entry", entry.log_id.index)));
                 }
                 let bytes = wire::entry_to_record(&entry);
                 tail.last = Some(entry.log_id);
@@ -422,7 +425,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), io::Error> {
         self.tail().purge(log_id);
-        // Not waited for: it gives back space and promises nothing. A failure shows in every later write.
+        // Not awaited: a purge only reclaims space, and a failure shows in every later write.
         self.store.write(LogWrite::Purge { through: wire::position(&log_id) }, Box::new(|_| ()));
         Ok(())
     }
@@ -439,7 +442,7 @@ mod tests {
     use crate::consensus::types::log_id;
     use crate::storage::WriteDone;
 
-    /// Syncs at once.
+    /// An in-memory log that syncs immediately.
     #[derive(Clone, Default)]
     struct MemoryLog(Arc<Mutex<Vec<LogRecord>>>);
 
@@ -479,7 +482,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_the_tail_let_go_is_read_from_disk() {
+    async fn evicted_entries_are_read_from_disk() {
         let log = filled(&MemoryLog::default()).await;
         assert!(log.tail().start > 0, "the tail is bounded");
         let entries = log.read_all(0..ENTRIES).await.expect("every entry is there");
@@ -493,7 +496,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_purge_may_overtake_replication_and_never_apply() {
+    async fn purged_entries_are_tolerated_by_replication_but_not_by_apply() {
         let mut log = filled(&MemoryLog::default()).await;
         RaftLogStorage::<TypeConfig<TokioRuntime>>::purge(&mut log, log_id(1, 10)).await.expect("nothing fails here");
         let sent = RaftLogReader::<TypeConfig<TokioRuntime>>::limited_get_log_entries(&mut log, 5, 20).await;
@@ -503,14 +506,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn apply_is_not_told_that_a_log_ends_where_entries_are_missing() {
+    async fn apply_fails_on_missing_entries() {
         let mut log = filled(&MemoryLog::default()).await;
         let applied = streamed(&mut log, ENTRIES - 1..ENTRIES + 5).await;
         assert!(matches!(applied.as_slice(), [Ok(last), Err(_)] if *last == ENTRIES - 1), "{applied:?}");
     }
 
     #[tokio::test]
-    async fn a_read_that_would_start_later_than_asked_is_an_error() {
+    async fn read_fails_if_its_first_entry_is_missing() {
         let store = MemoryLog::default();
         let log = filled(&store).await;
         store.records().remove(0);
@@ -519,7 +522,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_apply_cannot_read_is_kept_as_damage() {
+    async fn unreadable_entry_is_recorded_as_corruption() {
         let unreadable: fn(&mut Vec<LogRecord>) = |records| records[5].bytes = Bytes::from_static(&[0xff; 7]);
         let missing: fn(&mut Vec<LogRecord>) = |records| drop(records.remove(5));
         for damage in [unreadable, missing] {

@@ -1,7 +1,7 @@
 //! openraft's network over [`PeerLink`].
 //!
-//! `pre_vote` has a body in openraft's trait, which grants everything: leaving it out here would turn Pre-Vote off without a word.
-//! The simulation's `a_node_that_was_cut_off_comes_back_without_an_election` would show it.
+//! openraft's default `pre_vote` grants every request, so omitting it here would silently disable
+//! Pre-Vote. The simulation test `partitioned_follower_rejoins_without_an_election` guards that.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -40,7 +40,7 @@ use crate::consensus::types::{Member, Snapshot, TypeConfig, Vote};
 use crate::limits;
 use crate::proto::raft::{self, AppendResponse};
 
-/// One link per member, made when it is first asked for, and dropped when its member is none any more.
+/// One link per member, created on first use and dropped when the member is removed.
 pub(crate) struct Links<P: Peers> {
     peers: P,
     made: Mutex<BTreeMap<(u64, String), P::Link>>,
@@ -57,7 +57,8 @@ impl<P: Peers> Links<P> {
         link.or_insert_with(|| self.peers.link(node_id, &member.peer_address)).clone()
     }
 
-    /// Until consensus stops. Who still has a link that is dropped here keeps it: openraft, to the end of a replication.
+    /// Drops the links of removed members until Raft stops. Existing clones stay valid, so openraft
+    /// can finish a replication.
     pub(crate) async fn follow<RT: AsyncRuntime>(
         self: Arc<Self>,
         mut metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
@@ -103,19 +104,19 @@ impl<RT: AsyncRuntime, P: Peers> RaftNetworkFactory<TypeConfig<RT>> for NetworkF
     }
 }
 
-/// Calls to one peer.
+/// openraft's RPC client for one peer.
 pub(crate) struct Network<RT: AsyncRuntime, K> {
     target: u64,
     link: K,
-    /// Of replication: a sync on a slow disk may take many heartbeats, and sending everything again helps nobody. None: as
-    /// openraft says, which is less than a heartbeat.
+    /// Response timeout for replication. A sync on a slow disk can take many heartbeats, and
+    /// resending would not help. `None` uses openraft's timeout, which is under one heartbeat.
     append_answer_within: Option<Duration>,
-    /// Of this node's own snapshot, when it is read to be sent.
+    /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
     heard: Arc<Heard<RT>>,
 }
 
-/// What peers tell of themselves with their answers.
+/// State that is piggybacked on Raft RPCs: clocks, disk space, drain state and contact.
 pub(crate) struct Heard<RT: AsyncRuntime> {
     pub(crate) time: Arc<AgreedTime<RT>>,
     pub(crate) low_disks: Arc<LowDisks>,
@@ -145,14 +146,14 @@ impl<RT: AsyncRuntime> Heard<RT> {
 fn rpc_error<RT: AsyncRuntime>(error: LinkError) -> RPCError<TypeConfig<RT>> {
     match error {
         LinkError::NoAnswer(_) => RPCError::Network(NetworkError::from_string(error)),
-        // A peer that refuses goes on refusing for a while: openraft backs off as from one that is away.
+        // A peer that rejects a request will do so for a while, so back off as if it were down.
         LinkError::Unreachable(_) | LinkError::Refused(_) => RPCError::Unreachable(Unreachable::from_string(error)),
     }
 }
 
-/// A peer that talks nonsense is left alone for a while.
+/// Logs an invalid message from a peer, and makes openraft back off from it.
 fn nonsense<RT: AsyncRuntime>(error: WireError) -> RPCError<TypeConfig<RT>> {
-    tracing::error!(event = "peer_nonsense", %error, "a peer sent what makes no sense");
+    tracing::error!(event = "peer_nonsense", %error, "received an invalid message from a peer");
     RPCError::Unreachable(Unreachable::from_string(error))
 }
 
@@ -199,8 +200,9 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
         let mut requests = input.map(to_wire).boxed();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
         async move {
-            // openraft waits out its back-off inside this stream, before the first request. Connecting without asking for one
-            // would skip the wait: a leader would try a dead peer again and again, without a pause.
+            // openraft sleeps for its back-off inside this stream, before the first request.
+            // Connecting before polling it would skip the back-off and retry a dead peer in a tight
+            // loop.
             let Some(first) = requests.next().await else { return Ok(stream::empty().boxed()) };
             let requests = stream::once(std::future::ready(first)).chain(requests).boxed();
             let responses = self.link.append(requests, answer_within).await.map_err(rpc_error)?;
@@ -247,7 +249,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetTransferLeader<TypeConfig<RT>> for Networ
         if response.accepted {
             return Ok(Ok(()));
         }
-        // openraft only logs it; the reason is in the peer's own log.
+        // openraft only logs this error. The real reason is in the peer's log.
         Ok(Err(TransferLeaderError::LogNotFlushed { expected: req.last_log_id().copied(), actual: None }))
     }
 }
@@ -270,7 +272,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, 
         };
         let response = response.map_err(|error| match error {
             SnapshotSendError::Link(error) => rpc_error::<RT>(error).into(),
-            // Sent again it would end the same way, for ever.
+            // A retry would fail the same way every time, so this is fatal.
             SnapshotSendError::Unread(error) => {
                 StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.keep(error))))
             }

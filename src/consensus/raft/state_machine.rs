@@ -1,4 +1,5 @@
-//! openraft's state machine over a [`LedgerStore`]: converts and calls down. No rule of the business is here.
+//! openraft's state machine over a [`LedgerStore`]. It converts and delegates, and contains no
+//! business rules.
 
 use std::future::poll_fn;
 use std::io;
@@ -26,12 +27,12 @@ pub(crate) struct StateMachine<RT: AsyncRuntime, S> {
     ledger: S,
     metrics: Arc<Metrics>,
     failure: FirstFailure,
-    /// Log entries applied so far: the index of the next one.
+    /// Number of applied log entries, which is the index of the next one to apply.
     applied_end: Mutex<WatchSenderOf<TypeConfig<RT>, u64>>,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
-    /// The receiver follows the index after the last one that is applied.
+    /// Also returns a watch on the index after the last applied entry.
     pub(crate) fn new(ledger: S, metrics: Arc<Metrics>, failure: FirstFailure) -> (Self, WatchReceiverOf<TypeConfig<RT>, u64>) {
         let (sender, receiver) = TypeConfig::<RT>::watch_channel(applied_end(&ledger.meta()));
         (Self { ledger, metrics, failure, applied_end: Mutex::new(sender) }, receiver)
@@ -50,7 +51,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         self.metrics.apply_us.record_us(started.elapsed());
         self.metrics.apply_entries.record(count as u64);
         if replies.len() != count {
-            return Err(io::Error::other(format!("{count} entries were applied, {} answered", replies.len())));
+            return Err(io::Error::other(format!("applied {count} entries but got replies for {}", replies.len())));
         }
         self.publish_applied();
         for (responder, replies) in responders.into_iter().zip(replies) {
@@ -66,7 +67,7 @@ fn applied_end(meta: &LedgerMeta) -> u64 {
     meta.applied.as_ref().map_or(0, |applied| applied.index + 1)
 }
 
-/// Entries that go into one atomic write.
+/// Entries that are applied in one atomic write.
 struct Group<RT: AsyncRuntime> {
     entries: Vec<CommittedEntry>,
     responders: Vec<Option<ApplyResponder<TypeConfig<RT>>>>,
@@ -93,7 +94,8 @@ impl<RT: AsyncRuntime> Group<RT> {
     }
 }
 
-/// What a peer sent was decoded when it came: what cannot be decoded now was damaged on our disk.
+/// Decodes an entry for apply. Entries from peers were validated on arrival, so a decoding failure
+/// here means local corruption.
 pub(crate) fn committed_entry(entry: Entry) -> Result<CommittedEntry, StorageError> {
     let index = entry.log_id.index;
     let body = match entry.payload {
@@ -120,12 +122,12 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig<RT>>, io::Error>> + Unpin + OptionalSend,
     {
-        // The look ahead below may have met the end already.
+        // Fused, because the look-ahead below may already have reached the end.
         let mut entries = entries.fuse();
         while let Some(first) = entries.next().await {
             let mut group = Group::new();
             group.push(first?).map_err(|error| self.failure.keep(error))?;
-            // What is ready joins; what has to be read from disk first is another group.
+            // Add the entries that are ready. One that needs a disk read starts the next group.
             while !group.is_full()
                 && let Some(Some(next)) = entries.next().now_or_never()
             {
@@ -139,7 +141,8 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
         let ledger = self.ledger.clone();
         let mut building: Building<S> = async move { ledger.build_snapshot().await }.boxed();
-        // The ledger takes its position at the first poll: here, between two applies, not when openraft gets to run it.
+        // The ledger captures its position on the first poll. Poll now, between two applies, rather
+        // than when openraft runs the builder.
         let building = match poll_fn(|context| Poll::Ready(building.as_mut().poll(context))).await {
             Poll::Ready(result) => std::future::ready(result).boxed(),
             Poll::Pending => building,
@@ -151,9 +154,9 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         let started = TypeConfig::<RT>::now();
         let installed = self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
         let installed = installed.map_err(|error| self.failure.keep(error))?;
-        // The header that openraft decided by and the contents must tell of the same state.
+        // The contents must match the metadata on which openraft based its decision.
         if installed != *meta {
-            return Err(io::Error::other(format!("a snapshot of {meta} was announced, it is one of {installed}")));
+            return Err(io::Error::other(format!("snapshot was announced as {meta} but contains {installed}")));
         }
         self.metrics.snapshot_install_us.record_us(started.elapsed());
         self.metrics.installed_snapshot_index.set_u64(meta.last_log_id.as_ref().map_or(0, |last| last.index));
@@ -169,7 +172,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
 type Building<S> = BoxFuture<'static, Result<(LedgerMeta, <S as LedgerStore>::Snapshot), StorageError>>;
 
 pub(crate) struct SnapshotBuilder<S: LedgerStore> {
-    /// In a mutex because openraft wants the builder to be `Sync`; never locked.
+    /// The mutex only makes the builder `Sync`, as openraft requires; it is never locked.
     building: Mutex<Option<Building<S>>>,
     metrics: Arc<Metrics>,
     failure: FirstFailure,
@@ -180,7 +183,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftSnapshotBuilder<TypeConfig<RT>> for S
 
     async fn build_snapshot(&mut self) -> Result<Snapshot<S::Snapshot>, io::Error> {
         let building = self.building.get_mut().take();
-        let building = building.ok_or_else(|| io::Error::other("a snapshot builder builds once"))?;
+        let building = building.ok_or_else(|| io::Error::other("a snapshot builder can be used only once"))?;
         let started = TypeConfig::<RT>::now();
         let built = building.await.and_then(to_snapshot::<S>).map_err(|error| self.failure.keep(error))?;
         self.metrics.snapshot_build_us.record_us(started.elapsed());

@@ -1,4 +1,5 @@
-//! Commands and replies as protocol buffers, between nodes: as `storage` writes them, with errors in the terms of a message.
+//! Protobuf decoding of commands and replies from peers: the `storage` codec, with errors that name
+//! the part of the message.
 
 use bytes::Bytes;
 
@@ -6,7 +7,7 @@ use crate::domain::{Command, Reply};
 use crate::proto::storage as wire;
 use crate::storage::{CommandBatch, codec};
 
-/// A message that cannot be what one of our nodes wrote.
+/// A message that no correct node could have sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{what}: {cause}")]
 pub struct WireError {
@@ -24,7 +25,7 @@ impl WireError {
     }
 }
 
-/// Names the field in the error of a value's own check.
+/// Adds the field name to a validation error.
 fn checked<T, E: ToString>(what: &'static str, value: Result<T, E>) -> Result<T, WireError> {
     value.map_err(|cause| WireError::new(what, cause))
 }

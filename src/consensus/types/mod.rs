@@ -1,4 +1,5 @@
-//! openraft's types, chosen for this system. Only the async runtime is left open, so that simulation runs the same code.
+//! openraft's type configuration. Only the async runtime stays generic, so that the simulation runs
+//! the same code.
 
 pub(crate) mod codec;
 pub(crate) mod wire;
@@ -18,7 +19,7 @@ use crate::domain::Reply;
 use crate::storage::CommandBatch;
 use codec::WireError;
 
-/// Standard Raft: one leader a term.
+/// Standard Raft: at most one leader per term.
 pub(crate) type LeaderId = leader_id_std::LeaderId<u64, u64>;
 pub(crate) type LogId = openraft::LogId<CommittedLeaderId<u64>>;
 pub(crate) type Vote = openraft::Vote<LeaderId>;
@@ -37,7 +38,7 @@ pub(crate) fn vote(term: u64, node_id: u64, committed: bool) -> Vote {
     Vote { leader_id: LeaderId::new(term, node_id), committed }
 }
 
-/// Where a member is reached.
+/// A member's network addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Member {
     pub peer_address: String,
@@ -46,8 +47,8 @@ pub(crate) struct Member {
 
 /// The commands of one log entry. Cheap to clone.
 ///
-/// They are encoded once, on the leader; log and peers get the same bytes. The decoded form is kept beside them until it is
-/// applied, which moves it out: a node neither decodes what it made itself, nor copies what it decoded.
+/// The leader encodes them once, and the log and the peers get the same bytes. The decoded form is
+/// cached until apply moves it out, so a node never decodes its own batch or copies a decoded one.
 #[derive(Clone)]
 pub(crate) struct Batch(Arc<BatchForms>);
 
@@ -62,15 +63,15 @@ impl Batch {
         Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(Some(batch)) }))
     }
 
-    /// From a peer: decoded at once, so that what cannot be applied is not stored.
+    /// Wraps a batch from a peer. It is decoded at once, so that an invalid one is never stored.
     pub(crate) fn received(encoded: &Bytes) -> Result<Self, WireError> {
-        // Copied: the slice would keep the whole receive buffer alive for as long as the entry is cached.
+        // Copy it: a slice would keep the whole receive buffer alive while the entry is cached.
         let encoded = Bytes::copy_from_slice(encoded);
         let decoded = codec::decode_batch(&encoded)?;
         Ok(Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(Some(decoded)) })))
     }
 
-    /// From our own log: decoded when it is applied, if it ever is.
+    /// Wraps a batch from the local log. It is decoded only if it is applied.
     pub(crate) fn stored(encoded: Bytes) -> Self {
         Self(Arc::new(BatchForms { encoded, decoded: Mutex::new(None) }))
     }
@@ -79,7 +80,7 @@ impl Batch {
         &self.0.encoded
     }
 
-    /// The decoded form. The first caller gets the one that is there, later ones decode anew.
+    /// Returns the decoded form. The first caller takes the cached one; later callers decode again.
     pub(crate) fn take_decoded(&self) -> Result<CommandBatch, WireError> {
         let decoded = self.0.decoded.lock().take();
         decoded.map_or_else(|| codec::decode_batch(&self.0.encoded), Ok)
@@ -104,7 +105,7 @@ impl fmt::Display for Batch {
     }
 }
 
-/// See the module's comment.
+/// The openraft type configuration for the runtime `RT`.
 pub(crate) struct TypeConfig<RT>(PhantomData<fn() -> RT>);
 
 impl<RT: AsyncRuntime> RaftTypeConfig for TypeConfig<RT> {
@@ -129,7 +130,7 @@ impl<RT: AsyncRuntime> RaftTypeConfig for TypeConfig<RT> {
     type ErrorSource = AnyError;
 }
 
-// openraft wants these of a type that is only a name; derived, they would ask the same of the runtime.
+// openraft requires these traits of the marker type. Deriving them would require them of `RT` too.
 impl<RT> fmt::Debug for TypeConfig<RT> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("TypeConfig")

@@ -1,7 +1,8 @@
-//! openraft's messages as those of `stampede.raft.v1` and `stampede.storage.v1`, and back.
+//! Conversions between openraft's messages and those of `stampede.raft.v1` and
+//! `stampede.storage.v1`.
 //!
-//! Strict: what is missing or makes no sense is an error, never a default. A log position with index 0 is a real one (the
-//! first entry sets the membership), so absence is an unset field, never a zero.
+//! Decoding is strict: a missing or invalid field is an error, never a default. Log index 0 is a
+//! real position (the first entry sets the membership), so absence is an unset field, never a zero.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -49,12 +50,12 @@ pub(crate) fn entry_to_record(entry: &Entry) -> Bytes {
     entry_to_wire(entry).encode_to_vec().into()
 }
 
-/// From a peer: its commands are decoded here, once.
+/// Converts an entry from a peer. Its commands are decoded here, once.
 pub(crate) fn entry_from_peer(wire: wire::LogEntry) -> Result<Entry, WireError> {
     entry_from_wire(wire, |bytes| Batch::received(&bytes))
 }
 
-/// From our own log.
+/// Decodes an entry from the local log.
 pub(crate) fn entry_from_record(record: &Bytes) -> Result<Entry, WireError> {
     let wire = wire::LogEntry::decode(record.clone()).map_err(|cause| WireError::new("log entry", cause))?;
     entry_from_wire(wire, |bytes| Ok(Batch::stored(bytes)))
@@ -89,7 +90,7 @@ pub(crate) fn membership_from_wire(wire: wire::Membership) -> Result<Membership,
     for node in wire.nodes {
         let member = Member { peer_address: node.peer_address, client_address: node.client_address };
         if nodes.insert(node.node_id, member).is_some() {
-            return Err(WireError::new("membership", format!("node {} is named twice", node.node_id)));
+            return Err(WireError::new("membership", format!("node {} is listed twice", node.node_id)));
         }
     }
     Membership::new(voter_sets, nodes).map_err(|cause| WireError::new("membership", cause))
@@ -130,10 +131,10 @@ pub(crate) fn append_from_wire<RT: AsyncRuntime>(
     request: raft::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig<RT>>, WireError> {
     let entries: Vec<Entry> = request.entries.into_iter().map(entry_from_peer).collect::<Result<_, _>>()?;
-    // openraft looks only at the ends; a hole inside would go into the log.
+    // openraft checks only the first and last entries, so a gap in between would enter the log.
     let first = request.previous.as_ref().map_or(0, |previous| previous.index + 1);
     if let Some((entry, expected)) = entries.iter().zip(first..).find(|(entry, expected)| entry.log_id.index != *expected) {
-        return Err(WireError::new("append request", format!("entry {} where {expected} is due", entry.log_id.index)));
+        return Err(WireError::new("append request", format!("expected entry {expected} but got {}", entry.log_id.index)));
     }
     Ok(AppendEntriesRequest {
         vote: vote_from_wire(request.vote)?,

@@ -1,8 +1,11 @@
-//! A leader looks whose disk is low, and acts on it ([`crate::consensus::health::disk_space`]): it hands over to a voter that has room, or says that new
-//! orders are refused until there is room again.
+//! Leader task that reacts to low disk space ([`crate::consensus::health::disk_space`]).
 //!
-//! A try to hand over is as at a stop: from then on this node refuses proposals and is silent, and openraft takes that back in no
-//! later moment of the term. So it tries once in a term, and seldom.
+//! The leader either transfers leadership to a voter with enough space, or rejects new orders until
+//! there is space again.
+//!
+//! Once a leadership transfer starts, this node rejects proposals and sends no heartbeats, and
+//! openraft cannot undo that within the term. So the task tries at most once per term, with a pause
+//! between attempts.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,7 +25,7 @@ use crate::consensus::types::TypeConfig;
 use crate::limits;
 use crate::storage::LedgerStore;
 
-/// This node as leader, of one term.
+/// A term in which this node is the leader, and a start time within it.
 struct Office<RT: AsyncRuntime> {
     term: u64,
     since: InstantOf<TypeConfig<RT>>,
@@ -36,20 +39,20 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
     stopped: Arc<AtomicBool>,
 ) {
     let leadership = Leadership::<RT>::new(raft.server_metrics());
-    let mut office: Option<Office<RT>> = None;
+    let mut tenure: Option<Office<RT>> = None;
     let mut handed_over: Option<Office<RT>> = None;
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::DISK_LOOK_INTERVAL).await;
         let now = TypeConfig::<RT>::now();
         let Some(term) = leadership.my_term() else { continue };
-        let since = office.filter(|office| office.term == term).map_or(now, |office| office.since);
-        office = Some(Office { term, since });
-        // In that term nothing is proposed here any more.
+        let since = tenure.filter(|tenure| tenure.term == term).map_or(now, |tenure| tenure.since);
+        tenure = Some(Office { term, since });
+        // After a transfer attempt this node proposes nothing more in that term.
         if handed_over.as_ref().is_some_and(|tried| tried.term == term) {
             continue;
         }
         let may_hand_over = handed_over.as_ref().is_none_or(|tried| tried.since.elapsed() > limits::DISK_LOW_HAND_OVER_PAUSE);
-        // A new leader has not heard everybody yet.
+        // A new leader has not had a response from every voter yet.
         let is_new = since.elapsed() <= heard_within;
         let voters = voters(&raft.metrics().borrow_watched(), &disks, heard_within, is_new);
         let verdict = judge(*raft.node_id(), &voters, may_hand_over);
@@ -59,7 +62,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
             event = "disk_low_hand_over",
             term,
             to,
-            "the disk of this leader is low: it hands over to a node with room"
+            "leader is low on disk space: transferring leadership to a node with enough space"
         );
         metrics.disk_low_step_downs.add(1);
         handed_over = Some(Office { term, since: now });
@@ -69,7 +72,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
     }
 }
 
-/// To all, with the next appends; and to the log, once.
+/// Publishes the decision for the next appends, and logs it if it changed.
 fn say(disks: &LowDisks, term: u64, refuses: bool, voters: &[Voter]) {
     if !disks.told(term, refuses) {
         return;
@@ -80,8 +83,15 @@ fn say(disks: &LowDisks, term: u64, refuses: bool, voters: &[Voter]) {
     };
     let (low, silent) = (of(|voter| voter.is_low), of(|voter| !voter.is_heard));
     match refuses {
-        true => tracing::error!(event = "new_orders_refused", low, silent, "too few disks have room: new orders are refused"),
-        false => tracing::info!(event = "new_orders_taken", low, silent, "enough disks have room: new orders are taken again"),
+        true => tracing::error!(
+            event = "new_orders_refused",
+            low,
+            silent,
+            "too few nodes have enough disk space: rejecting new orders"
+        ),
+        false => {
+            tracing::info!(event = "new_orders_taken", low, silent, "enough nodes have disk space: accepting new orders again")
+        }
     }
 }
 
@@ -94,7 +104,7 @@ fn voters<RT: AsyncRuntime>(
     let next = metrics.last_log_index.map_or(0, |last| last + 1);
     let matched = |node_id| metrics.replication.as_ref()?.get(&node_id)?.as_ref().map(|matched| matched.index + 1);
     let voter = |node_id: u64| match node_id == metrics.id {
-        true => Voter { node_id, is_low: disks.own(), is_heard: true, lag: 0 },
+        true => Voter { node_id, is_low: disks.is_local_low(), is_heard: true, lag: 0 },
         false => Voter {
             node_id,
             is_low: disks.peer(node_id),

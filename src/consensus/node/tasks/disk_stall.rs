@@ -1,14 +1,17 @@
-//! A leader whose disk stalls steps down.
+//! Disk-stall monitor, which makes a leader step down when its disk stalls.
 //!
-//! Heartbeats need no disk, and a commit needs only the disks of a majority: without this watch, a leader whose log is no longer
-//! synced, or whose ledger is no longer written, would lead for as long as its disk stands still. It hands over as at a stop; from
-//! then on it refuses proposals and is silent, so that if the hand-over itself is lost, the others elect. It cannot come back before
-//! its disk does: its own vote must be synced.
+//! Heartbeats need no disk, and a commit needs only a quorum of disks. Without this task, a leader
+//! that can no longer sync its log or write its ledger would stay the leader for the whole stall.
+//! It starts a leadership transfer, after which it rejects proposals and sends no heartbeats, so
+//! the others elect a leader even if the transfer message is lost. It cannot be re-elected before
+//! its disk recovers, because it must sync its own vote.
 //!
-//! Whoever takes the office is given the whole time, whatever its disk did before: otherwise the office would go round where all are
-//! slow for a moment. (Where the logs of all stand still, the leader hears no majority any more, and has nobody to hand over to.)
+//! The stall timer restarts when a node becomes the leader. Otherwise leadership would keep
+//! rotating while all disks are briefly slow. If all logs stall, the leader loses contact with its
+//! quorum and has no transfer target.
 //!
-//! Left to others: a sync that fails (`FirstFailure`), and a disk that stalls while nothing is written, which nobody notices.
+//! Not covered: a failed sync (see `raft::first_failure`), and a stall while nothing is written,
+//! which goes unnoticed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,19 +39,19 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
 ) {
     let leadership = Leadership::<RT>::new(raft.server_metrics());
     let (mut synced, mut applied) = (Progress::<RT>::default(), Progress::<RT>::default());
-    let (mut office, mut stepped_down_in) = (None, None);
+    let (mut leader_term, mut stepped_down_in) = (None, None);
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::DISK_LOOK_INTERVAL).await;
-        if office != leadership.my_term() {
-            office = leadership.my_term();
+        if leader_term != leadership.my_term() {
+            leader_term = leadership.my_term();
             (synced, applied) = (Progress::default(), Progress::default());
         }
-        // (Each is asked: what goes on must be seen to go on.)
+        // `|`, not `||`: both trackers must observe their progress on every pass.
         let is_stalled = synced.is_stalled(log.appends_synced()) | applied.is_stalled(applied_of_committed(&ledger, &log));
-        // Once a term: openraft takes it back in none.
-        let term = office.filter(|term| is_stalled && stepped_down_in != Some(*term));
+        // At most once per term: openraft cannot undo a transfer within the term.
+        let term = leader_term.filter(|term| is_stalled && stepped_down_in != Some(*term));
         let Some((term, to)) = term.zip(furthest_other(&raft.metrics().borrow_watched(), |_| true)) else { continue };
-        tracing::warn!(event = "disk_stalled", term, to, "the disk stalls: this leader steps down");
+        tracing::warn!(event = "disk_stalled", term, to, "disk stalled: leader is stepping down");
         metrics.disk_stall_step_downs.add(1);
         stepped_down_in = Some(term);
         if raft.trigger().transfer_leader(to).await.is_err() {
@@ -57,7 +60,8 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     }
 }
 
-/// The voter that lacks least, of those that may lead; this node left out. Of equals the one that answered last: the other may be dead.
+/// Returns the most up-to-date other voter that satisfies `may_lead`. A tie goes to the one that
+/// responded last, because the other may be dead.
 pub(crate) fn furthest_other<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     may_lead: impl Fn(u64) -> bool,
@@ -67,15 +71,15 @@ pub(crate) fn furthest_other<RT: AsyncRuntime>(
     others.max_by_key(|voter| (replication.get(voter).copied().flatten(), last_answer(metrics, *voter)))
 }
 
-/// What is written to the ledger, of what is committed: log indexes.
+/// Returns the applied and the committed log index.
 fn applied_of_committed<L: LogStore, S: LedgerStore>(ledger: &S, log: &RaftLog<L>) -> (u64, u64) {
     let applied = ledger.meta().applied.map_or(0, |applied| applied.index);
     let (committed, _) = log.committed_and_last();
-    // After a start the ledger knows more than the log does.
+    // After a restart the ledger can be ahead of the log's saved commit position.
     (applied, committed.map_or(0, |committed| committed.index).max(applied))
 }
 
-/// How far the disk has come, and since when it has been there.
+/// The disk's progress, and the time at which it last advanced or was idle.
 struct Progress<RT: AsyncRuntime> {
     done: u64,
     since: InstantOf<TypeConfig<RT>>,
@@ -88,7 +92,7 @@ impl<RT: AsyncRuntime> Default for Progress<RT> {
 }
 
 impl<RT: AsyncRuntime> Progress<RT> {
-    /// Something is to be done, and nothing was for [`limits::DISK_STALL_MAX`].
+    /// Whether work is pending and none has completed for [`limits::DISK_STALL_MAX`].
     fn is_stalled(&mut self, (done, to_do): (u64, u64)) -> bool {
         if done != self.done || done == to_do {
             *self = Self { done, since: TypeConfig::<RT>::now() };

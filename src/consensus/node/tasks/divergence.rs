@@ -1,13 +1,15 @@
-//! Whether the members hold the same ledger (G8): each asks all others, again and again, for their state digest as of the log index
-//! that it has applied itself.
+//! Replica divergence detection (G8 in `docs/guarantees.md`).
 //!
-//! What more than half of the voters hold is right. A node that holds something else takes itself out: it answers no reads, takes no
-//! commands, and hands its office over. It goes on keeping the log and voting, which need no ledger, so that whatever happens to
-//! ledgers costs no cluster its majority: at most a minority is ever out. Where no majority holds the same, nobody knows who is
-//! right: all go on, and all say so.
+//! Each member periodically asks all others for their state digest at its own applied index. The
+//! digest of a majority of the voters is taken as correct. A node with a different digest takes
+//! itself out of service: it rejects reads and commands, and steps down if it is the leader. It
+//! still replicates the log and votes, which need no ledger, so divergence never costs the cluster
+//! its quorum, and at most a minority is ever out of service. If no majority agrees, the correct
+//! ledger is unknown: all nodes keep serving, and all report it.
 //!
-//! Not found here: a damaged record that nothing has changed since (`storage::digest`; `check invariants` reads all). A
-//! node that starts again is out from its first answers on.
+//! This check misses a corrupt record that has not been modified since (see `storage::digest`);
+//! `check invariants` reads every record. A diverged node that restarts is out of service again
+//! from its first round of responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -26,15 +28,16 @@ use crate::limits;
 use crate::proto::raft::DigestRequest;
 use crate::storage::{LedgerStore, LogStore, StateDigest};
 
-/// What this node has found.
+/// The divergence that this node has detected.
 #[derive(Debug, Default)]
 pub(crate) struct Ledgers(Mutex<Found>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Found {
-    /// Members that hold another ledger than more than half of the voters, and the log index as of which that was first seen.
-    odd: BTreeMap<u64, u64>,
-    /// Some hold different ones, and no majority holds the same.
+    /// Members whose ledger differs from the majority's, with the log index at which that was first
+    /// seen.
+    diverged: BTreeMap<u64, u64>,
+    /// The ledgers differ and no majority agrees.
     is_undecided: bool,
 }
 
@@ -43,14 +46,14 @@ impl Ledgers {
         self.0.lock()
     }
 
-    /// The log index as of which that member was first seen to hold another ledger than most voters, if it does.
+    /// The log index at which the member's ledger was first seen to differ, if it does.
     pub(crate) fn differs(&self, node_id: u64) -> Option<u64> {
-        self.lock().odd.get(&node_id).copied()
+        self.lock().diverged.get(&node_id).copied()
     }
 
-    /// All members that do.
-    pub(crate) fn odd(&self) -> BTreeSet<u64> {
-        self.lock().odd.keys().copied().collect()
+    /// All members whose ledger differs.
+    pub(crate) fn diverged(&self) -> BTreeSet<u64> {
+        self.lock().diverged.keys().copied().collect()
     }
 
     pub(crate) fn is_undecided(&self) -> bool {
@@ -61,53 +64,54 @@ impl Ledgers {
         let mut found = self.lock();
         let before = found.clone();
         found.take(log_index, &membership.voter_ids().collect(), held);
-        // Who was removed will not answer any more.
-        found.odd.retain(|node_id, _| membership.get_node(node_id).is_some());
+        // A removed member will never respond again, so forget it.
+        found.diverged.retain(|node_id, _| membership.get_node(node_id).is_some());
         tell(&before, &found);
     }
 }
 
 impl Found {
-    /// What members hold as of one log index. Who did not answer is what it was.
+    /// Records the members' digests at one log index. A member that did not respond keeps its
+    /// previous state.
     fn take(&mut self, log_index: u64, voters: &BTreeSet<u64>, held: &BTreeMap<u64, StateDigest>) {
         let holders = |digest: &StateDigest| voters.iter().filter(|voter| held.get(voter) == Some(digest)).count();
-        // A majority is more than half of them.
+        // Look for a digest shared by a majority of the voters.
         if let Some(right) = held.values().find(|digest| holders(digest) > voters.len() / 2) {
             self.is_undecided = false;
             for (node_id, digest) in held {
                 if digest == right {
-                    self.odd.remove(node_id);
+                    self.diverged.remove(node_id);
                 } else {
-                    self.odd.entry(*node_id).or_insert(log_index);
+                    self.diverged.entry(*node_id).or_insert(log_index);
                 }
             }
             return;
         }
-        let mut others = held.iter().filter(|(node_id, _)| !self.odd.contains_key(node_id)).map(|(_, digest)| digest);
+        let mut others = held.iter().filter(|(node_id, _)| !self.diverged.contains_key(node_id)).map(|(_, digest)| digest);
         let first = others.next();
         self.is_undecided |= others.any(|digest| Some(digest) != first);
     }
 }
 
-/// One line for each change.
+/// Logs one line for each change.
 fn tell(before: &Found, now: &Found) {
-    for (member, log_index) in now.odd.iter().filter(|(member, _)| !before.odd.contains_key(member)) {
+    for (member, log_index) in now.diverged.iter().filter(|(member, _)| !before.diverged.contains_key(member)) {
         tracing::error!(
             event = "ledger_differs",
             member,
             log_index,
-            "a member holds another ledger than most: it serves nobody"
+            "a member's ledger differs from the majority's: it serves no requests"
         );
     }
-    for member in before.odd.keys().filter(|member| !now.odd.contains_key(member)) {
-        tracing::info!(event = "ledger_agrees", member, "a member holds the same ledger as most again, or is none any more");
+    for member in before.diverged.keys().filter(|member| !now.diverged.contains_key(member)) {
+        tracing::info!(event = "ledger_agrees", member, "a diverged member agrees with the majority again, or was removed");
     }
     if now.is_undecided && !before.is_undecided {
-        tracing::error!(event = "ledgers_disagree", "members hold different ledgers, and no majority holds the same");
+        tracing::error!(event = "ledgers_disagree", "the members' ledgers differ and no majority agrees");
     }
 }
 
-/// Until the node stops.
+/// Runs until the node stops.
 pub(crate) async fn run<RT, L, S, P>(node: Node<RT, L, S, P>)
 where
     RT: AsyncRuntime,
@@ -127,8 +131,8 @@ where
         let to =
             furthest_other(&node.inner.raft.metrics().borrow_watched(), |voter| node.inner.ledgers.differs(voter).is_none());
         if let Some((term, to)) = term.zip(to) {
-            tracing::warn!(event = "ledger_hand_over", term, to, "this leader holds another ledger than most: it steps down");
-            // Once a term: openraft takes it back in none.
+            tracing::warn!(event = "ledger_hand_over", term, to, "leader's ledger differs from the majority's: stepping down");
+            // At most once per term: openraft cannot undo a transfer within the term.
             handed_over_in = Some(term);
             if node.inner.raft.trigger().transfer_leader(to).await.is_err() {
                 return;
@@ -138,7 +142,7 @@ where
     }
 }
 
-/// One round: what all members hold as of what this one has applied.
+/// Runs one round: compares all members' digests at this node's applied index.
 async fn compare<RT, L, S, P>(node: &Node<RT, L, S, P>)
 where
     RT: AsyncRuntime,
@@ -153,7 +157,7 @@ where
     let ask = |(node_id, member): (&u64, &Member)| {
         let (node_id, link) = (*node_id, node.inner.links.to(*node_id, member));
         async move {
-            // One that is behind, away, or of an older version has no say this time.
+            // A member that lags, is down or runs an older version is skipped in this round.
             let told = link.digest(DigestRequest { log_index }, limits::DIGEST_WITHIN).await.ok()?;
             let digest = <[u8; 32]>::try_from(told.digest.as_ref()).ok()?;
             Some((node_id, StateDigest::from_bytes(digest)))
@@ -163,9 +167,9 @@ where
     let held = told.into_iter().flatten().chain([(me, own.digest)]).collect();
     node.inner.ledgers.take(log_index, &membership, &held);
     if node.ledger_differs() {
-        // Who was let in before would be answered from this ledger.
-        node.inner.proposer.turn_away();
-        node.inner.reads.turn_away();
+        // Requests that are already admitted would be served from the diverged ledger.
+        node.inner.proposer.abort_waiters();
+        node.inner.reads.abort_waiters();
     }
 }
 
@@ -173,7 +177,8 @@ where
 mod tests {
     use super::*;
 
-    /// What voters 1, 2, … hold, by a letter; a space for one that did not answer.
+    /// Runs a round in which voters 1, 2, … report one letter each as their digest. A space means
+    /// no response.
     fn round(found: &mut Found, log_index: u64, held: &str) {
         let digest = |letter: char| StateDigest([u64::from(letter), 0, 0, 0]);
         let told = (1..).zip(held.chars()).filter(|(_, letter)| *letter != ' ');
@@ -183,11 +188,11 @@ mod tests {
     fn after(rounds: &[&str]) -> (Vec<u64>, bool) {
         let mut found = Found::default();
         (1..).zip(rounds).for_each(|(log_index, held)| round(&mut found, log_index, held));
-        (found.odd.into_keys().collect(), found.is_undecided)
+        (found.diverged.into_keys().collect(), found.is_undecided)
     }
 
     #[test]
-    fn who_differs_from_more_than_half_of_the_voters_is_odd_and_nobody_else_ever_is() {
+    fn only_a_member_that_differs_from_a_majority_is_diverged() {
         let table: [(&[&str], &[u64], bool); 14] = [
             (&["aaa"], &[], false),
             (&["aab"], &[3], false),
@@ -198,22 +203,22 @@ mod tests {
             (&["aabbb"], &[1, 2], false),
             (&["aabbc"], &[], true),
             (&["ab"], &[], true),
-            // Who is silent stays what it was, and so does who no longer finds a majority.
+            // A member keeps its state if it does not respond, or if there is no majority.
             (&["aab", "aa "], &[3], false),
             (&["aab", " ab"], &[3], false),
             (&["aab", "aaa"], &[], false),
             (&["ab ", "a  "], &[], true),
             (&["ab ", "abb"], &[1], false),
         ];
-        for (rounds, odd, is_undecided) in table {
-            assert_eq!(after(rounds), (odd.to_vec(), is_undecided), "{rounds:?}");
+        for (rounds, diverged, is_undecided) in table {
+            assert_eq!(after(rounds), (diverged.to_vec(), is_undecided), "{rounds:?}");
         }
     }
 
     #[test]
-    fn the_log_index_is_that_of_the_first_round_in_which_it_differed() {
+    fn reported_index_is_from_the_first_differing_round() {
         let mut found = Found::default();
         (7..9).for_each(|log_index| round(&mut found, log_index, "aab"));
-        assert_eq!(found.odd, BTreeMap::from([(3, 7)]));
+        assert_eq!(found.diverged, BTreeMap::from([(3, 7)]));
     }
 }

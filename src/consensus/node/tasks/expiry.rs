@@ -1,5 +1,7 @@
-//! The leader proposes that orders expire whose time has come. Which ones do is decided when the entry is applied, by the
-//! ledger's clock; this only looks whether there is anything to do.
+//! Leader task that proposes the expiry of overdue orders.
+//!
+//! The task only checks whether any order is due. Which orders expire is decided by ledger time
+//! when the entry is applied.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,13 +29,13 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
         TypeConfig::<RT>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
         while proposer.leads() && is_due(&ledger, time.now()).await {
             let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX };
-            // As if from a peer: another leader does this by itself.
+            // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
             match proposer.submit(vec![command], limits::EXPIRY_PROPOSE_WITHIN, Sender::Peer).await {
-                // As many as were asked for: there may be more.
+                // The limit was reached, so more orders may be due.
                 Ok(submitted) if expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX => {}
                 Ok(_) => break,
                 Err(error) => {
-                    tracing::debug!(event = "orders_not_expired", %error, "orders were not expired, another look will follow");
+                    tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry");
                     break;
                 }
             }
@@ -43,8 +45,8 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
 
 async fn is_due<S: LedgerStore>(ledger: &S, now: LedgerTime) -> bool {
     ledger.has_expired(now).await.unwrap_or_else(|error| {
-        tracing::error!(event = "expiry_search_failed", %error, "the ledger could not be searched for orders to expire");
-        // Proposed all the same: to apply it, this node's ledger would have to read them, and the failure stops the node.
+        tracing::error!(event = "expiry_search_failed", %error, "failed to search the ledger for expired orders");
+        // Propose anyway: applying the entry repeats the read, and a failure there stops the node.
         true
     })
 }

@@ -1,4 +1,4 @@
-//! What the proposer's tests stand on: the proposer over a target that does what the test says, in virtual time.
+//! Test harness: a proposer over a scripted target, in virtual time.
 
 mod ordering;
 mod retries;
@@ -30,13 +30,13 @@ use crate::domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply
 pub(crate) type Config = TypeConfig<SimRuntime>;
 pub(crate) type Seen = RaftServerMetrics<Config>;
 
-/// Nothing takes so long, except what waits for ever.
+/// A timeout that only a hung request reaches.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
 pub(crate) const SHORT: Duration = Duration::from_millis(50);
-/// Between two looks at a metric.
+/// Interval at which a metric is polled.
 const TICK: Duration = Duration::from_millis(1);
 
-/// Of the class that is shed last.
+/// A command of the class that is shed last.
 pub(crate) const CONFIRMATION: Command = Command::ExpireOrders { limit: 1 };
 
 pub(crate) const ME: u64 = 1;
@@ -58,7 +58,7 @@ pub(crate) fn seen(leader: Option<u64>) -> Seen {
     }
 }
 
-/// How the next attempt ends.
+/// The scripted outcome of an attempt.
 pub(crate) enum End {
     Done(Outcome),
     NotDone,
@@ -71,19 +71,19 @@ pub(crate) struct Told {
     pub(crate) forwarded_within: Option<Duration>,
 }
 
-/// Tells of every batch, and holds it until it is let go.
+/// A target that reports each batch to the test and blocks until the test releases it.
 pub(crate) struct Scripted {
     leadership: WatchReceiverOf<Config, Seen>,
     ends: Mutex<VecDeque<End>>,
     batches: mpsc::UnboundedSender<Told>,
-    let_go: Arc<Semaphore>,
+    release: Arc<Semaphore>,
     hears_a_majority: bool,
 }
 
 impl Scripted {
     async fn attempt(&self, commands: &[Command], forwarded_within: Option<Duration>) -> Attempt {
         self.batches.send(Told { commands: commands.to_vec(), forwarded_within }).expect("the test listens");
-        self.let_go.acquire().await.expect("never closed").forget();
+        self.release.acquire().await.expect("never closed").forget();
         match self.ends.lock().pop_front() {
             Some(End::Done(outcome)) => {
                 let reply = Reply { place: Place { log_index: 1, offset: 0 }, replayed: false, outcome };
@@ -92,7 +92,7 @@ impl Scripted {
             Some(End::NotDone) => Attempt::NotDone(RetryReason::NoLeader),
             Some(End::Overloaded) => Attempt::NotDone(RetryReason::Overloaded),
             Some(End::Unknown) => Attempt::Unknown,
-            None => panic!("an attempt too many"),
+            None => panic!("more attempts than scripted outcomes"),
         }
     }
 }
@@ -121,7 +121,7 @@ pub(crate) struct Bench {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) batches: mpsc::UnboundedReceiver<Told>,
     pub(crate) reads: Arc<Semaphore>,
-    pub(crate) let_go: Arc<Semaphore>,
+    pub(crate) release: Arc<Semaphore>,
     pub(crate) leadership: WatchSenderOf<Config, Seen>,
 }
 
@@ -144,13 +144,13 @@ impl Bench {
     ) -> Self {
         let (seen_by_others, leadership) = Config::watch_channel(seen(leader));
         let (told, batches) = mpsc::unbounded_channel();
-        let let_go = Arc::new(Semaphore::new(0));
+        let release = Arc::new(Semaphore::new(0));
         let ends = Mutex::new(ends.into_iter().collect());
-        let target = Scripted { leadership, ends, batches: told, let_go: let_go.clone(), hears_a_majority };
+        let target = Scripted { leadership, ends, batches: told, release: release.clone(), hears_a_majority };
         let metrics = Arc::<Metrics>::default();
         let reads = Arc::new(Semaphore::new(1));
         let proposer = Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);
-        Self { proposer, metrics, batches, reads, let_go, leadership: seen_by_others }
+        Self { proposer, metrics, batches, reads, release, leadership: seen_by_others }
     }
 
     pub(crate) fn submit(&self, within: Duration) -> Submitting {
@@ -163,7 +163,7 @@ impl Bench {
         Config::spawn(async move { proposer.submit(commands, within, sender()).await })
     }
 
-    /// Returns when it stands in line.
+    /// Submits on a stream, and returns once the request is queued.
     pub(crate) async fn submit_on(&self, stream: &StreamOrder, command: Command) -> Submitting {
         self.submit_on_within(stream, command, LONG).await
     }

@@ -1,4 +1,4 @@
-//! What becomes of a call: shared entries, failed attempts, deadlines.
+//! Tests of coalescing, retries and deadlines.
 
 use openraft::async_runtime::watch::WatchSender as _;
 use openraft::type_config::TypeConfigExt;
@@ -10,36 +10,36 @@ use crate::domain::{Outcome, Refusal};
 use crate::limits;
 
 #[test]
-fn calls_that_wait_at_the_same_time_share_one_entry() {
+fn concurrent_requests_share_one_entry() {
     simulate(async {
-        let mut bench = Bench::new(Some(ME), [End::Done(Outcome::OrderCancelled), End::Done(Outcome::OrderCancelled)]);
-        let first = bench.submit(LONG);
-        assert_eq!(bench.batch().await, 1, "nobody waits for company");
-        let others: Vec<_> = (0..5).map(|_| bench.submit(LONG)).collect();
-        bench.queued(5).await;
-        bench.let_go.add_permits(2);
-        assert_eq!(bench.batch().await, 5);
+        let mut harness = Bench::new(Some(ME), [End::Done(Outcome::OrderCancelled), End::Done(Outcome::OrderCancelled)]);
+        let first = harness.submit(LONG);
+        assert_eq!(harness.batch().await, 1, "a lone request is proposed at once");
+        let others: Vec<_> = (0..5).map(|_| harness.submit(LONG)).collect();
+        harness.queued(5).await;
+        harness.release.add_permits(2);
+        assert_eq!(harness.batch().await, 5);
         for submitting in others.into_iter().chain([first]) {
             assert_eq!(answer(submitting).await.expect("done").replies.len(), 1);
         }
-        assert_eq!(bench.metrics.entries_proposed.get(), 2);
+        assert_eq!(harness.metrics.entries_proposed.get(), 2);
     });
 }
 
 #[test]
-fn what_comes_back_to_a_stopped_node_is_answered() {
+fn request_requeued_after_stop_fails() {
     simulate(async {
-        let mut bench = Bench::new(Some(ME), [End::NotDone]);
-        let submitting = bench.submit(LONG);
-        bench.batch().await;
-        bench.proposer.stop("the end");
-        bench.let_go.add_permits(1);
+        let mut harness = Bench::new(Some(ME), [End::NotDone]);
+        let submitting = harness.submit(LONG);
+        harness.batch().await;
+        harness.proposer.stop("the end");
+        harness.release.add_permits(1);
         assert_eq!(answer(submitting).await, Err(SubmitError::Stopped("the end".into())));
     });
 }
 
 #[test]
-fn a_refusal_that_an_earlier_attempt_may_yet_undo_is_unknown() {
+fn transient_refusal_after_an_unknown_attempt_is_unknown() {
     simulate(async {
         let reused = Refusal::OrderIdReused { field: "quantity" };
         for (refusal, may_change) in [
@@ -60,117 +60,118 @@ fn a_refusal_that_an_earlier_attempt_may_yet_undo_is_unknown() {
         ] {
             let refused = || End::Done(Outcome::Refused(refusal));
             let once = Bench::new(Some(ME), [refused()]);
-            once.let_go.add_permits(1);
-            assert!(answer(once.submit(LONG)).await.is_ok(), "{refusal} at the only attempt stands");
+            once.release.add_permits(1);
+            assert!(answer(once.submit(LONG)).await.is_ok(), "{refusal} is final after a single attempt");
             let twice = Bench::new(Some(ME), [End::Unknown, refused()]);
-            twice.let_go.add_permits(2);
+            twice.release.add_permits(2);
             let answered = answer(twice.submit(LONG)).await;
             let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::LeaderChanged };
             assert_eq!(answered.as_ref().err(), may_change.then_some(&unknown), "{refusal}");
             assert_eq!(twice.metrics.batches_repeated.get(), 1);
         }
         let not_done = Bench::new(Some(ME), [End::NotDone, End::Done(Outcome::Refused(Refusal::OrderUnknown))]);
-        not_done.let_go.add_permits(2);
-        assert!(answer(not_done.submit(LONG)).await.is_ok(), "the first attempt surely did nothing");
-        assert_eq!(not_done.metrics.batches_repeated.get(), 0, "its fate was known");
+        not_done.release.add_permits(2);
+        assert!(answer(not_done.submit(LONG)).await.is_ok(), "the first attempt had no effect");
+        assert_eq!(not_done.metrics.batches_repeated.get(), 0, "its outcome was known");
     });
 }
 
 #[test]
-fn a_call_whose_time_is_over_leaves_the_queue_also_behind_one_that_goes_on_waiting() {
+fn expired_request_is_removed_from_behind_a_waiting_one() {
     simulate(async {
-        let bench = Bench::new(None, []);
-        let patient = bench.submit(LONG);
-        bench.queued(1).await;
+        let harness = Bench::new(None, []);
+        let patient = harness.submit(LONG);
+        harness.queued(1).await;
         let retry = Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
-        assert_eq!(answer(bench.submit(SHORT)).await, retry);
-        assert_eq!(bench.metrics.queued_commands.get(), 1);
+        assert_eq!(answer(harness.submit(SHORT)).await, retry);
+        assert_eq!(harness.metrics.queued_commands.get(), 1);
         assert_unanswered([patient]);
     });
 }
 
 #[test]
-fn who_waits_behind_a_leader_that_stalls_is_told_so_and_not_that_there_is_none() {
+fn stalled_leader_is_reported_as_not_in_time_rather_than_no_leader() {
     simulate(async {
-        let bench = Bench::new(Some(ME), []);
+        let harness = Bench::new(Some(ME), []);
         let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::Deadline };
-        assert_eq!(answer(bench.submit(SHORT)).await, Err(unknown), "it is on its way");
+        assert_eq!(answer(harness.submit(SHORT)).await, Err(unknown), "it is in flight");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };
-        assert_eq!(answer(bench.submit(SHORT)).await, Err(waits), "there is room for one entry alone");
-        assert_eq!(bench.metrics.not_in_time.of(Class::Confirmation).get(), 1);
-        bench.leadership.send(seen(None)).expect("the proposer looks");
-        let nobody = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
-        assert_eq!(answer(bench.submit(SHORT)).await, Err(nobody));
+        assert_eq!(answer(harness.submit(SHORT)).await, Err(waits), "the only in-flight slot is taken");
+        assert_eq!(harness.metrics.not_in_time.of(Class::Confirmation).get(), 1);
+        harness.leadership.send(seen(None)).expect("the proposer looks");
+        let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
+        assert_eq!(answer(harness.submit(SHORT)).await, Err(no_leader));
     });
 }
 
 #[test]
-fn a_leader_without_a_majority_says_that_there_is_no_leader_and_sends_nobody_to_itself() {
+fn leader_without_quorum_reports_no_leader_and_no_hint() {
     simulate(async {
-        let nobody = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
+        let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
         let mut stuck = Bench::where_leader_hears(false, Some(ME), []);
-        let on_its_way = stuck.submit(LONG);
+        let in_flight = stuck.submit(LONG);
         assert_eq!(stuck.batch().await, 1);
         assert_eq!(
             answer(stuck.submit(SHORT)).await,
-            Err(nobody.clone()),
-            "it waits behind what a majority would have to hold"
+            Err(no_leader.clone()),
+            "it waits behind an entry that cannot be committed"
         );
-        assert_unanswered([on_its_way]);
+        assert_unanswered([in_flight]);
 
-        // openraft refuses what a leader proposes after its lease: here as the leader sees it, and as a follower does.
-        for (leader, room) in [(ME, 1), (OTHER, limits::FORWARDS_IN_FLIGHT_MAX)] {
+        // openraft rejects a leader's proposals once its lease has expired. Check that on the
+        // leader and on a follower.
+        for (leader, limit) in [(ME, 1), (OTHER, limits::FORWARDS_IN_FLIGHT_MAX)] {
             let mut refuses = Bench::new(Some(leader), [End::NotDone]);
-            refuses.let_go.add_permits(1);
+            refuses.release.add_permits(1);
             let mut waiting = vec![refuses.submit(LONG)];
-            assert_eq!(refuses.batch().await, 1, "this is the one that is not done");
-            while waiting.len() <= room {
+            assert_eq!(refuses.batch().await, 1, "this attempt is rejected");
+            while waiting.len() <= limit {
                 assert_eq!(refuses.batch().await, 1);
                 waiting.push(refuses.submit(LONG));
             }
             refuses.queued(1).await;
-            assert_eq!(answer(refuses.submit(SHORT)).await, Err(nobody.clone()), "leader {leader}");
+            assert_eq!(answer(refuses.submit(SHORT)).await, Err(no_leader.clone()), "leader {leader}");
             assert_unanswered(waiting);
         }
     });
 }
 
 #[test]
-fn what_an_earlier_leader_did_not_do_is_no_reason_under_the_next() {
+fn failure_under_an_earlier_leader_is_not_reported() {
     simulate(async {
-        let mut bench = Bench::new(Some(OTHER), [End::NotDone]);
-        let waiting = bench.submit(LONG);
-        bench.batch().await;
-        bench.leadership.send(seen(Some(ME))).expect("the proposer looks");
-        bench.let_go.add_permits(1);
-        assert_eq!(bench.batch().await, 1, "it is proposed again, and stalls");
+        let mut harness = Bench::new(Some(OTHER), [End::NotDone]);
+        let waiting = harness.submit(LONG);
+        harness.batch().await;
+        harness.leadership.send(seen(Some(ME))).expect("the proposer looks");
+        harness.release.add_permits(1);
+        assert_eq!(harness.batch().await, 1, "it is proposed again, and stalls");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };
-        assert_eq!(answer(bench.submit(SHORT)).await, Err(waits));
+        assert_eq!(answer(harness.submit(SHORT)).await, Err(waits));
         assert_unanswered([waiting]);
     });
 }
 
 #[test]
-fn a_leader_that_gave_up_in_time_is_given_twice_as_long() {
+fn forward_timeout_doubles_when_the_leader_gives_up_first() {
     simulate(async {
-        let mut bench = Bench::new(Some(OTHER), [End::Unknown]);
-        let submitting = bench.submit(LONG);
-        let first = bench.batches.recv().await.expect("it is sent").forwarded_within.expect("to the leader");
-        // As it says itself, a little before the follower would.
+        let mut harness = Bench::new(Some(OTHER), [End::Unknown]);
+        let submitting = harness.submit(LONG);
+        let first = harness.batches.recv().await.expect("it is sent").forwarded_within.expect("to the leader");
+        // The leader gives up slightly before the follower's timeout.
         Config::sleep(first - limits::CALL_DEADLINE_RESERVE).await;
-        bench.let_go.add_permits(1);
-        let second = bench.batches.recv().await.expect("it is sent again").forwarded_within;
+        harness.release.add_permits(1);
+        let second = harness.batches.recv().await.expect("it is sent again").forwarded_within;
         assert_eq!(second, Some(first * 2));
         assert_unanswered([submitting]);
     });
 }
 
 #[test]
-fn a_leader_that_does_not_answer_does_not_hold_a_batch_until_its_callers_give_up() {
+fn forward_timeout_is_shorter_than_the_request_deadline() {
     simulate(async {
-        let mut bench = Bench::new(Some(OTHER), []);
-        let submitting = bench.submit(LONG);
-        let within = bench.batches.recv().await.expect("it is sent").forwarded_within;
+        let mut harness = Bench::new(Some(OTHER), []);
+        let submitting = harness.submit(LONG);
+        let within = harness.batches.recv().await.expect("it is sent").forwarded_within;
         assert!(within.is_some_and(|within| within <= limits::FORWARD_ANSWER_WITHIN), "{within:?}");
         assert_unanswered([submitting]);
     });
