@@ -154,7 +154,7 @@ fn interrupted_replacement_resumes_at_every_step() {
     let address = cluster.peer_address(fourth);
     let replace = ["member", "replace", "3", "--with", &address, "--confirm", "test"];
     let planned = cluster.stampede(&[&replace[..], &["--dry-run"]].concat());
-    assert!(String::from_utf8_lossy(&planned.stderr).contains("would make a token"), "{planned:?}");
+    assert!(String::from_utf8_lossy(&planned.stderr).contains("would create a token"), "{planned:?}");
 
     let restart_leader = |cluster: &mut Cluster| {
         let leader = cluster.until_leader();
@@ -181,7 +181,7 @@ fn interrupted_replacement_resumes_at_every_step() {
     restart_leader(&mut cluster);
     let refused = cluster.stampede(&["member", "replace", "3", "--with", "4", "--confirm", "test", "--wait", "1s"]);
     let told = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(8) && told.contains("the same again goes on from here"), "{told}");
+    assert!(refused.status.code() == Some(8) && told.contains("run the command again to resume"), "{told}");
     assert_eq!(cluster.voters(), [1, 2, 3]);
 
     // Step 3: the node is there, under the id that it has; the leader dies with the voters half changed, and the command with it.

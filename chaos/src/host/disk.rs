@@ -83,7 +83,8 @@ impl Disk {
         // If the old file system is still in use anywhere, the kernel mounts it again in its
         // shut-down state, and the node would be blamed for the errors.
         let synced = File::open(&self.at).and_then(|root| root.sync_all());
-        synced.with_context(|| format!("{} is still shut down: check which process keeps it in use", self.at.display()))?;
+        synced
+            .with_context(|| format!("{} is still dead (shut down): check which process keeps it in use", self.at.display()))?;
         self.is_dead.store(false, Ordering::SeqCst);
         Ok(())
     }

@@ -65,7 +65,7 @@ fn diverged_node_is_identified_and_stops_serving() {
         }
     }
     let told = cluster.stampede(&["status"]);
-    let named = format!("degraded: node {odd} holds another ledger than most");
+    let named = format!("degraded: node {odd} has diverged from the majority's ledger");
     assert!(told.status.code() == Some(11) && String::from_utf8_lossy(&told.stderr).contains(&named), "{told:?}");
     if let Some(prometheus) = prometheus {
         prometheus.until_firing("one differs", &["StampedeLedgerDiffers", "StampedeNodeNotReady"]);

@@ -74,7 +74,7 @@ fn copied_disk_is_refused_at_any_address() {
     let id = format!("node.id={original}");
     cluster.start_with(other, &[&id]);
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
-    assert!(cluster.log(other).contains("runs already, at"), "{}", cluster.log(other));
+    assert!(cluster.log(other).contains("is already running at"), "{}", cluster.log(other));
 
     // Without `node.id`, it advertises its listen address.
     cluster.start(other);
@@ -126,7 +126,7 @@ fn foreign_disk_is_refused_by_members_and_by_token() {
     copy(&theirs.data_dir(node), &ours.data_dir(node));
     ours.start(node);
     assert_eq!(ours.wait(node).code(), Some(22), "{}", ours.log(node));
-    assert!(ours.log(node).contains("which the configuration names, is of cluster"), "{}", ours.log(node));
+    assert!(ours.log(node).contains("but the configured node"), "{}", ours.log(node));
 
     let token = ours.token();
     ours.forget_id(node);
