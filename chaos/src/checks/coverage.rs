@@ -1,5 +1,7 @@
-//! V20: the faults landed, and in the state that the scenario wanted. A run that hurt nothing shows nothing: what is missing
-//! here makes the run inconclusive, it is no mistake of the system.
+//! V20: the faults took effect, in the state that the scenario requires.
+//!
+//! A run whose faults had no effect proves nothing. A shortfall here is not a failure of the
+//! system, so it makes the run inconclusive.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,11 +23,14 @@ pub fn faults_landed(evidence: &Evidence) -> Finding {
         finding.checked += count as u64;
         if count < required.at_least as usize {
             let role = if required.role.is_empty() { String::new() } else { format!(" on {}", required.role) };
-            finding.unsure(format!("{} landed {count} times{role}, {} are required", required.kind, required.at_least));
+            finding.unsure(format!(
+                "{} took effect {count} times{role}, but the scenario requires {}",
+                required.kind, required.at_least
+            ));
         }
     }
     if landed.is_empty() && !evidence.faults.is_empty() {
-        finding.unsure("faults were planned, and none landed");
+        finding.unsure("faults were planned, but none took effect");
     }
     for gap in &evidence.gaps {
         finding.unsure(gap.clone());
@@ -38,14 +43,15 @@ pub fn faults_landed(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// A fault, and the nodes that it was seen to hurt.
+/// A fault, and the nodes on which it took effect.
 struct Landed {
     fault: u32,
     kind: Text,
     nodes: BTreeSet<u16>,
 }
 
-/// In the order of their numbers. Of a fault that is to hit all nodes, one that is missed leaves another fault.
+/// The faults that took effect, ordered by number. A fault that targets all nodes counts only if it
+/// hit them all, because otherwise it is a different fault.
 fn landed(evidence: &Evidence) -> Vec<Landed> {
     let mut faults: BTreeMap<u32, Landed> = BTreeMap::new();
     for event in evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective) {
@@ -58,7 +64,7 @@ fn landed(evidence: &Evidence) -> Vec<Landed> {
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
 }
 
-/// How often a condition became true and all of its faults landed.
+/// Counts how often a condition became true and all of its faults took effect.
 fn rounds_landed(landed: &[Landed], rounds: &[Vec<u32>]) -> usize {
     let is_landed = |number: &u32| landed.iter().any(|fault| fault.fault == *number);
     rounds.iter().filter(|round| round.iter().all(is_landed)).count()
@@ -75,18 +81,19 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
     fired.map_or("unknown", |event| event.role.name())
 }
 
-/// Installs that were interrupted behind their switch, which the node's own last words prove. The process that starts on such a
-/// snapshot knows nothing of where it came from.
+/// Counts snapshot installs that crashed after switching to the new snapshot, as the node's last
+/// output proves. The process that starts on such a snapshot does not report it as installed.
 fn switched_to(landed: &[Landed]) -> usize {
     landed.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }
 
-/// Snapshots that a node took over from another one: node and index. Of two between two samples the first is missed.
+/// The snapshots that nodes installed from a peer, as node and index. If two are installed between
+/// two samples, the first is missed.
 fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
     statuses.iter().map(|sample| (sample.node, sample.installed_index.0)).filter(|(_, index)| *index > 0).collect()
 }
 
-/// How often each kind of fault landed.
+/// Counts how often each kind of fault took effect.
 #[must_use]
 pub fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
     let mut kinds: BTreeMap<String, u64> = BTreeMap::new();
@@ -102,7 +109,7 @@ mod tests {
     use crate::history::{Appended, FaultEvent, NodeRole};
 
     #[test]
-    fn a_condition_that_did_not_fire_as_often_as_required_leaves_the_run_unsure() {
+    fn condition_that_fired_too_rarely_is_inconclusive() {
         let event = |fault, stage| FaultEvent {
             at_ns: 1,
             fault,
@@ -123,12 +130,15 @@ mod tests {
         };
         assert!(unsure(&[4, 5], 1).is_empty() && unsure(&[4, 5, 6, 7], 2).is_empty());
         let told = unsure(&[4, 5, 6], 2);
-        assert!(told[0].contains("when term >= 2 landed 1 times, 2 are required"), "all of its faults must land: {told:?}");
+        assert!(
+            told[0].contains("when term >= 2 took effect 1 times, but the scenario requires 2"),
+            "all of its faults must take effect: {told:?}"
+        );
         assert!(!unsure(&[], 1).is_empty());
     }
 
     #[test]
-    fn an_install_counts_once_for_each_node_however_often_it_is_told() {
+    fn install_counts_once_per_node_and_index() {
         let told = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)].map(|(node, index)| installed(node, index));
         assert_eq!(snapshot_installs(&told), Set::from_iter([(2, 400), (3, 400), (2, 900)]));
     }
@@ -137,7 +147,7 @@ mod tests {
         StatusSample { node, installed_index: Appended(index), ..StatusSample::default() }
     }
 
-    /// Steps of three faults; the first of them killed the leader, which was node 1.
+    /// Events of several faults. The first killed the leader, which was node 1.
     fn killed(required: RequiredFault) -> Finding {
         let event = |fault, stage, kind: &str, node, role| FaultEvent {
             at_ns: 1,
@@ -170,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_counts_by_its_kind_in_its_role_and_if_it_hit_all_that_it_was_meant_for() {
+    fn fault_counts_by_kind_role_and_targets_hit() {
         for (kind, role, at_least, landed) in [
             ("kill-leader", "leader", 1, 1),
             ("kill-leader", "", 1, 1),
@@ -188,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_install_is_required_by_its_name() {
+    fn snapshot_install_can_be_required() {
         let required = RequiredFault { kind: Required::SNAPSHOT_INSTALLS.into(), at_least: 1, ..RequiredFault::default() };
         let mut evidence = Evidence { statuses: vec![installed(2, 0), installed(2, 400)], ..Evidence::default() };
         evidence.facts.required_faults = vec![required];
@@ -203,16 +213,16 @@ mod tests {
     }
 
     #[test]
-    fn after_the_heal_somebody_must_have_tried_a_fresh_write() {
+    fn fresh_write_must_be_tried_after_the_heal() {
         use crate::checks::fixtures::{call, place, unknown};
-        let judge = |phase, purpose| {
+        let reasons = |phase, purpose| {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
             let moments = vec![crate::checks::evidence::Moment::of(&op)];
             faults_landed(&Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() }).inconclusive.len()
         };
-        assert_eq!(judge(Phase::Heal, Purpose::FreshWrite), 0);
-        assert_eq!(judge(Phase::Heal, Purpose::Traffic), 1);
-        assert_eq!(judge(Phase::Faults, Purpose::Traffic), 0);
+        assert_eq!(reasons(Phase::Heal, Purpose::FreshWrite), 0);
+        assert_eq!(reasons(Phase::Heal, Purpose::Traffic), 1);
+        assert_eq!(reasons(Phase::Faults, Purpose::Traffic), 0);
     }
 }

@@ -1,6 +1,9 @@
-//! The five failures of September 2024, each judged by its name: how often the run was in the situation that broke then, and how
-//! often it broke here. The invariants say what broke in the ledger; this says what it means to a buyer. A failure whose situation
-//! the scenario should have brought about, and did not, leaves the run inconclusive: nothing was shown of it.
+//! The five failures of September 2024, each checked by name.
+//!
+//! For each one, the checker counts the times that the run was in the situation that failed then,
+//! and the times that it failed now. The invariants say what broke in the ledger; these say what
+//! that means to a buyer. If the scenario should have provoked a situation and did not, the run is
+//! inconclusive.
 
 use std::ops::Range;
 
@@ -18,24 +21,25 @@ use crate::scenario::FailureOf2024;
 use crate::util::hash::Map;
 use crate::util::stats::MS;
 
-/// Calls of a kind that must have been tried before it counts as unreachable.
+/// The number of calls of a kind that must have failed before the service counts as unreachable.
 const TRIED_MIN: usize = 20;
 
-/// A finding, and what it is shown by. (Fields of `verdict.json` are only ever added.)
+/// The finding for one failure, with the invariants that reveal it. Fields of `verdict.json` are
+/// only ever added.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure2024 {
     pub name: String,
     /// What must hold, for a buyer.
     pub what: String,
-    /// Invariants that break with it.
+    /// The ids of the invariants that this failure violates.
     pub shown_by: Vec<String>,
     /// How often the run was in that situation.
     pub checked: u64,
-    /// All, also those that are not shown.
+    /// Counts all violations, including those that are not shown.
     pub violations: u64,
     #[serde(default)]
     pub shown: Vec<Violation>,
-    /// Why nothing can be concluded.
+    /// Reasons why the check is inconclusive.
     #[serde(default)]
     pub inconclusive: Vec<String>,
     #[serde(default)]
@@ -44,12 +48,13 @@ pub struct Failure2024 {
 
 impl Failure2024 {
     fn of(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
-        const NOT_TRIED: &str = "its scenario provokes this failure, and the run was never in its way";
+        const NOT_TRIED: &str = "the scenario should provoke this failure, but the run never reached that situation";
         if provoked.contains(&finding.id) {
             if finding.id != FailureOf2024::Unreachable.name() {
                 finding = finding.unsure_if_empty(NOT_TRIED);
             } else if finding.checked == 0 && finding.violations == 0 {
-                // Whether a write gets through during a short outage depends on the speed of the election.
+                // Whether a write gets through during a short outage depends on the speed of the
+                // election.
                 finding.unmeasured(format!("there was nothing to check: {NOT_TRIED}"));
             }
         }
@@ -58,7 +63,7 @@ impl Failure2024 {
         Self { name: id, what: name, shown_by, checked, violations, shown, inconclusive, objectives }
     }
 
-    /// As an invariant's, with the failure's name for its id.
+    /// Converts to a [`Finding`] whose id is the failure's name.
     #[must_use]
     pub fn finding(&self) -> Finding {
         let mut finding = Finding::new(&self.name, &self.what);
@@ -68,11 +73,11 @@ impl Failure2024 {
         finding
     }
 
-    /// In one word or two, for people.
+    /// A short status for the summary and the report.
     #[must_use]
     pub fn state(&self) -> String {
         match (self.violations, self.inconclusive.is_empty(), self.checked) {
-            (0, false, _) => "unsure".to_owned(),
+            (0, false, _) => "inconclusive".to_owned(),
             (0, true, 0) => "not tried".to_owned(),
             (0, true, _) => "never".to_owned(),
             (count, ..) if count == self.objectives.violations => format!("too slow {count} times"),
@@ -83,18 +88,16 @@ impl Failure2024 {
 
 fn new(failure: FailureOf2024) -> Finding {
     let what = match failure {
-        FailureOf2024::PaidButNoQuota => "a payment that was taken has its serials, or is owed back",
-        FailureOf2024::PaidTwice => "a second payment of an order is owed back, whole",
-        FailureOf2024::BurnedStamp => "a document that is stamped again after a broken call gets the same serial",
+        FailureOf2024::PaidButNoQuota => "an accepted payment has its serials or a refund due",
+        FailureOf2024::PaidTwice => "a second payment for an order is a refund due, in full",
+        FailureOf2024::BurnedStamp => "a document that is stamped again after a failed call gets the same serial",
         FailureOf2024::Unreachable => "while a node was down and a majority up, orders and payments were accepted",
-        FailureOf2024::Unknown => {
-            "a call without an answer became known by asking, and the list of what is owed back was right"
-        }
+        FailureOf2024::Unknown => "a lookup resolved every call without a response, and the list of refunds due was correct",
     };
     Finding::new(failure.name(), what)
 }
 
-/// What lots show of the failures that are a single order's.
+/// The findings for the three failures that concern a single order, which are checked per shard.
 #[derive(Debug)]
 pub struct OfOrders([Finding; 3]);
 
@@ -121,7 +124,7 @@ impl OfOrders {
     }
 }
 
-/// In the order of the published accounts.
+/// Returns the five failures in the order of the published accounts.
 #[must_use]
 pub fn failures_2024(
     evidence: &Evidence,
@@ -144,15 +147,15 @@ pub fn failures_2024(
     failures.map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked)).into()
 }
 
-/// A payment that reached the ledger, whether anybody was told or not.
+/// A payment that reached the ledger, whether or not its sender got a response.
 struct Taken {
     order: OrderId,
     amount_idr: i64,
-    /// From here on each replica has it.
+    /// Every replica that has applied this index must have the payment.
     log_index: u64,
 }
 
-/// Those that were accepted, and those of the committed log whose answers were lost.
+/// The payments that were acknowledged, and those in the committed log whose responses were lost.
 fn taken<'a>(case: &Case<'a>) -> Map<&'a PaymentName, Taken> {
     let of = |request: &'a Request, log_index| match request {
         Request::RecordPayment { payment, order, amount_idr } => {
@@ -175,7 +178,7 @@ fn paid_but_no_quota(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mu
         let mut scans = case.scans().filter(|(_, scan, _)| scan.header.applied_index >= payment.log_index);
         if let Some((node, ..)) = scans.find(|(.., records)| !has_stamps_or_money(records, name)) {
             finding.violated(&calls_about(case, name), Some(payment.log_index), || {
-                format!("payment {} was taken, and node {node} has neither its stamps nor a refund due", text(name))
+                format!("payment {} was accepted, but node {node} has neither its stamps nor a refund due", text(name))
             });
         }
     }
@@ -189,7 +192,7 @@ fn text(name: &PaymentName) -> String {
     format!("{}/{}", name.gateway, name.payment_id)
 }
 
-/// At which log index.
+/// The log index at which the call was accepted.
 fn accepted_at(op: &Op) -> Option<u64> {
     match &op.known()?.outcome {
         Outcome::Written(written) => Some(written.receipt.place.log_index),
@@ -197,7 +200,7 @@ fn accepted_at(op: &Op) -> Option<u64> {
     }
 }
 
-/// All the stamps that were ordered.
+/// Whether the payment has all the stamps that were ordered, or a refund.
 fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
     let Some(payment) = records.payments.get(name) else { return false };
     let is_served = |order: &OrderSeen| {
@@ -207,7 +210,7 @@ fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
     stands || records.refunds.contains_key(name)
 }
 
-/// Of all payments of an order, one at most is for its stamps; each of the others is owed back.
+/// At most one payment of an order pays for its stamps. Each of the others is a refund due.
 fn paid_twice(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Finding) {
     let mut by_order: Map<OrderId, SmallVec<[&PaymentName; 2]>> = case.lot.map();
     for (name, payment) in taken {
@@ -220,12 +223,12 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Findi
             let is_applied =
                 |name: &PaymentName| records.payments.get(name).is_some_and(|seen| seen.outcome == PaymentOutcome::Applied);
             let (applied, others): (Vec<&PaymentName>, Vec<&PaymentName>) = there.partition(|name| is_applied(name));
-            let is_owed_back = |name: &PaymentName| {
+            let has_full_refund = |name: &PaymentName| {
                 records.refunds.get(name).is_some_and(|refund| refund.amount_idr == taken[name].amount_idr)
             };
-            if let Some(name) = applied.into_iter().skip(1).chain(others).find(|name| !is_owed_back(name)) {
+            if let Some(name) = applied.into_iter().skip(1).chain(others).find(|name| !has_full_refund(name)) {
                 finding.violated(&calls_about(case, name), Some(taken[name].log_index), || {
-                    format!("of the second payment {}, node {node} does not owe the whole back", text(name))
+                    format!("node {node} has no full refund for the second payment {}", text(name))
                 });
                 break;
             }
@@ -233,11 +236,11 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Findi
     }
 }
 
-/// By what clients were told, by what the log makes of their calls, and by what the replicas hold: a stamp may have been used up by a
-/// call that nobody was answered.
+/// Compares the responses, the log and the replicas, because a call without a response may have
+/// used up a stamp.
 fn burned_stamp(case: &Case, finding: &mut Finding) {
     let logged: Map<(OrderId, Digest), u64> = case.lot.commands.iter().filter_map(stamped_in_the_log).collect();
-    // The calls about each order that stamped a document by a call that broke.
+    // The calls about each order for which a stamp call ended with an unknown outcome.
     let mut broken: Map<OrderId, Vec<u64>> = Map::default();
     for (id, group) in &case.groups {
         let NaturalId::Stamp(order, document) = id else { continue };
@@ -255,7 +258,7 @@ fn burned_stamp(case: &Case, finding: &mut Finding) {
         }
         if let Some(other) = numbers.iter().find(|number| **number != numbers[0]) {
             finding.violated(&ops, None, || {
-                format!("one document, whose call broke, has number {} and number {other}", numbers[0])
+                format!("after a failed call, one document has both serial {} and serial {other}", numbers[0])
             });
         }
         broken.entry(*order).or_default().extend(ops);
@@ -275,14 +278,14 @@ fn used_up_for_nothing(case: &Case, broken: &Map<OrderId, Vec<u64>>, finding: &m
             if used_up > on_documents {
                 finding.violated(ops, None, || {
                     let order = order_text(*order);
-                    format!("node {node}: of order {order}, {used_up} stamps are used up and {on_documents} are on documents")
+                    format!("node {node}: order {order} has {used_up} used stamps, but only {on_documents} are on documents")
                 });
             }
         }
     }
 }
 
-/// By its document.
+/// The serial number that a logged command stamped, keyed by order and document.
 fn stamped_in_the_log(command: &Command) -> Option<((OrderId, Digest), u64)> {
     match (&command.request, &command.reply.answer) {
         (Request::StampDocument { order, document }, Answer::Stamped { number, .. }) => Some(((*order, *document), *number)),
@@ -304,7 +307,7 @@ fn stamped(outcome: &Outcome) -> Option<u64> {
     }
 }
 
-/// `recovery`: V14, whose bound is this failure's too.
+/// `recovery` is the finding for V14, whose bound also applies to this failure.
 fn unreachable(evidence: &Evidence, writes: &[Acknowledged], recovery: Option<&Finding>) -> Finding {
     let mut finding = new(FailureOf2024::Unreachable);
     break_as(&mut finding, recovery);
@@ -313,8 +316,8 @@ fn unreachable(evidence: &Evidence, writes: &[Acknowledged], recovery: Option<&F
     finding
 }
 
-/// Placing and paying alike: V14 is content with any write. Looked at are outages that last longer than an election may take, and
-/// that no second fault overlaps.
+/// Checks that both orders and payments are accepted; V14 is satisfied by any write. Only outages
+/// that last longer than an election may take, and that no second fault overlaps, are checked.
 fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
     let bound_ns = evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let faults = timeline::windows(evidence);
@@ -322,14 +325,14 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
         faults.iter().filter(|fault| fault.fired_ns < outage.end && fault.undone_ns > outage.start).count()
     };
     for outage in timeline::partial_outages(evidence) {
-        let judged = outage.start.saturating_add(bound_ns)..outage.end;
-        if judged.is_empty() || overlap(&outage) > 1 {
+        let period = outage.start.saturating_add(bound_ns)..outage.end;
+        if period.is_empty() || overlap(&outage) > 1 {
             continue;
         }
         for (asked, what) in [(Asked::NewOrder, "orders"), (Asked::Payment, "payments")] {
             let is_tried = |call: &&Moment| {
                 let is_wanted = call.asked == asked && call.purpose != Purpose::Forged;
-                is_wanted && judged.contains(&call.invoked_ns) && judged.contains(&call.ended_ns)
+                is_wanted && period.contains(&call.invoked_ns) && period.contains(&call.ended_ns)
             };
             let tried: Vec<&Moment> = evidence.moments.iter().filter(is_tried).collect();
             let is_accepted = |call: &&Moment| matches!(call.ended, Ended::Written | Ended::RefusedThere);
@@ -338,12 +341,13 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
             let ops: Vec<u64> = tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect();
-            finding.missed_unless(harness_lag::tool_was_late(evidence, judged.clone()), &ops, why);
+            finding.missed_unless(harness_lag::tool_was_late(evidence, period.clone()), &ops, why);
         }
     }
 }
 
-/// What broke the invariant broke this, too. Why it could not be sure, it says itself.
+/// Copies an invariant's violations into this finding. The invariant reports its own reasons for
+/// being inconclusive.
 fn break_as(finding: &mut Finding, invariant: Option<&Finding>) {
     let Some(mut invariant) = invariant.cloned() else { return };
     invariant.inconclusive.clear();
@@ -361,15 +365,15 @@ fn accepted_in_outages(evidence: &Evidence, writes: &[Acknowledged]) -> u64 {
     outages.iter().map(within).sum()
 }
 
-/// Calls that ended without an answer (`known`: V12), and lists of what is owed back.
+/// Covers calls without a response (`known` is the finding for V12) and lists of refunds due.
 fn unknown(evidence: &Evidence, replay: &Replay, known: Option<&Finding>) -> Finding {
     let mut finding = new(FailureOf2024::Unknown);
     break_as(&mut finding, known);
-    // (A list that nobody was given says nothing.)
+    // A list call without a response proves nothing.
     let is_list = |call: &&Moment| call.asked == Asked::RefundsDue && call.known == Known::Read;
     finding.checked += evidence.moments.iter().filter(is_list).count() as u64;
     for _ in 0..replay.wrong_refund_lists {
-        finding.violated(&[], None, || "a page of what is owed back was not right as of its index: V11 names the call".into());
+        finding.violated(&[], None, || "a page of refunds due was wrong as of its index; V11 names the call".into());
     }
     finding
 }

@@ -1,4 +1,5 @@
-//! What one check found: how much it looked at, what broke, and why it may not be sure.
+//! The result of one check: how much it examined, its violations, and any reasons why it is
+//! inconclusive.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Invariant;
 
-/// Texts that are kept, for safety and for objectives each, so that neither can push out the other.
-/// All violations are counted.
+/// The number of texts that are kept. Safety and objectives each have this limit, so that neither
+/// can push out the other. All violations are counted.
 const SHOWN_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,8 +20,9 @@ pub struct Violation {
     pub log_index: Option<u64>,
 }
 
-/// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput. Everything
-/// here is also in the finding's own fields of the same names; the rest of those concerns safety.
+/// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput.
+/// Everything here is also in the finding's own fields of the same names; the rest of those
+/// concerns safety.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectiveResults {
     pub violations: u64,
@@ -33,19 +35,19 @@ pub struct ObjectiveResults {
 pub struct Finding {
     pub id: String,
     pub name: String,
-    /// How many things were looked at.
+    /// The number of items that were examined.
     pub checked: u64,
-    /// All, also those that are not shown.
+    /// Counts all violations, including those that are not shown.
     pub violations: u64,
     pub shown: Vec<Violation>,
-    /// Why nothing can be concluded, even without a violation.
+    /// Reasons why the check is inconclusive, even if it has no violation.
     pub inconclusive: Vec<String>,
     #[serde(default)]
     pub objectives: ObjectiveResults,
-    /// How many things nothing can be concluded of, by what they are.
+    /// Counts of items that could not be checked, keyed by their description.
     #[serde(skip)]
     doubts: BTreeMap<String, u64>,
-    /// What there was nothing of, if nothing was looked at: such a check says nothing about the system.
+    /// The reason to give if nothing was examined. An empty check says nothing about the system.
     #[serde(skip)]
     if_empty: Option<String>,
 }
@@ -127,21 +129,22 @@ impl Finding {
         self.violations > 0 && self.safety_violations() == 0
     }
 
-    /// Nothing can be concluded of `count` things; it reads "{count} {what}".
+    /// Records that `count` items could not be checked. The reason reads "{count} {what}".
     pub fn doubt(&mut self, count: u64, what: &str) {
         if count > 0 {
             *self.doubts.entry(what.to_owned()).or_default() += count;
         }
     }
 
-    /// See `if_empty`.
+    /// Makes the finding inconclusive, with the reason `what`, if it ends up having examined
+    /// nothing.
     #[must_use]
     pub fn unsure_if_empty(mut self, what: &str) -> Self {
         self.if_empty = Some(what.to_owned());
         self
     }
 
-    /// Adds what the same check found elsewhere in the run.
+    /// Adds the results of the same check on another part of the run.
     pub fn merge(&mut self, other: Self) {
         self.checked += other.checked;
         self.violations += other.violations;
@@ -160,7 +163,7 @@ impl Finding {
         self.if_empty = self.if_empty.take().or(other.if_empty);
     }
 
-    /// The whole run was looked at.
+    /// Finalises the finding once the whole run has been examined.
     #[must_use]
     pub fn conclude(mut self) -> Self {
         for (what, count) in std::mem::take(&mut self.doubts) {
@@ -184,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn all_violations_are_counted_and_the_first_are_shown() {
+    fn all_violations_are_counted_and_the_first_shown() {
         let mut finding = violated(SHOWN_MAX + 1);
         assert_eq!((finding.violations, finding.shown.len()), (SHOWN_MAX as u64 + 1, SHOWN_MAX));
         finding.merge(violated(2));
@@ -196,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn reasons_to_be_unsure_are_shown_once_and_doubts_are_added_up() {
+    fn merging_deduplicates_reasons_and_sums_unchecked_items() {
         let mut finding = Finding { checked: 1, ..Finding::new("V1", "") };
         finding.unsure("a gap");
         finding.doubt(2, "things");
@@ -214,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn any_number_of_timing_results_cannot_hide_a_safety_result() {
+    fn missed_objectives_cannot_hide_a_safety_result() {
         let noisy = || {
             let mut finding = Finding::new("V14", "");
             for nth in 0..2 * SHOWN_MAX {
@@ -249,12 +252,12 @@ mod tests {
     }
 
     #[test]
-    fn a_check_that_saw_nothing_says_so_unless_it_found_something() {
+    fn empty_check_is_inconclusive_unless_violated() {
         let empty = || Finding::new("V1", "").unsure_if_empty("no call");
         assert_eq!(empty().conclude().inconclusive, ["there was nothing to check: no call"]);
         let mut merged = Finding::new("V1", "");
         merged.merge(empty());
-        assert_eq!(merged.conclude().inconclusive.len(), 1, "also if another part of the run was looked at");
+        assert_eq!(merged.conclude().inconclusive.len(), 1, "also after merging with another part of the run");
         assert!(Finding { checked: 1, ..empty() }.conclude().inconclusive.is_empty());
         assert!(Finding { violations: 1, ..empty() }.conclude().inconclusive.is_empty());
     }

@@ -1,4 +1,5 @@
-//! What tests of the checks are made of: one order with its payment, as answers and scans show them, and calls.
+//! Fixtures for the tests of the checks: calls, and orders and payments as responses and scans show
+//! them.
 
 use smallvec::smallvec;
 
@@ -33,7 +34,7 @@ pub(super) fn serials() -> SerialsSeen {
     SerialsSeen { series: SERIES, first_number: FIRST_NUMBER, quantity: QUANTITY, codes: Default::default() }
 }
 
-/// If it was ever issued, then for the payment "one", at index 5.
+/// An order in the given state. If it was ever issued, then for the payment "one", at index 5.
 pub(super) fn order(state: OrderState) -> OrderSeen {
     let was_issued = matches!(state, OrderState::Issued | OrderState::Voided);
     let is_settled = state != OrderState::AwaitingPayment;
@@ -56,18 +57,19 @@ pub(super) fn order(state: OrderState) -> OrderSeen {
     }
 }
 
-/// Of the payment "one".
+/// The payment "one".
 pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
     let (payment, recorded) = (name("one"), at(5));
     PaymentSeen { payment, order: ORDER, amount_idr: AMOUNT_IDR, outcome, recorded, recorded_at_ms: 50, refund: None }
 }
 
-/// Of the payment "one": the whole of it, still due.
+/// A full refund of the payment "one", still due.
 pub(super) fn refund(reason: RefundReason) -> RefundSeen {
     RefundSeen { payment: name("one"), order: ORDER, amount_idr: AMOUNT_IDR, reason, due: at(5), due_at_ms: 50, settled: None }
 }
 
-/// The second of the ledger's orders: of another account, issued for the payment "three" and voided.
+/// The ledger's second order. It belongs to another account, was issued for the payment "three",
+/// and is voided.
 pub(super) fn voided_order() -> OrderSeen {
     OrderSeen {
         order: OTHER_ORDER,
@@ -89,12 +91,12 @@ pub(super) fn second_payment() -> PaymentSeen {
     PaymentSeen { payment: name("two"), recorded: at(6), recorded_at_ms: 60, ..payment(PaymentOutcome::AlreadyPaid) }
 }
 
-/// Due for the second payment.
+/// The refund due for the second payment.
 pub(super) fn owed_order() -> RefundSeen {
     RefundSeen { payment: name("two"), due: at(6), due_at_ms: 60, ..refund(RefundReason::AlreadyPaid) }
 }
 
-/// The payment of the voided order, three quarters of which were paid back.
+/// The payment of the voided order, three quarters of which were refunded.
 pub(super) fn paid_back() -> PaymentSeen {
     let settled = SettlementSeen { reference: "back".into(), place: at(9), settled_at_ms: 90 };
     let refund = RefundSeen {
@@ -116,7 +118,8 @@ pub(super) fn paid_back() -> PaymentSeen {
     }
 }
 
-/// What the judge's own ledger makes of all that; each entry at ten times its index, in milliseconds.
+/// The checker's model with all these records. Each entry's time in milliseconds is ten times its
+/// index.
 pub(super) fn ledger() -> Ledger {
     let (capacity, face_value_idr, payment_window_ms) = (100, AMOUNT_IDR / i64::from(QUANTITY), 60_000);
     let open = Request::OpenSeries { series: SERIES, first_number: FIRST_NUMBER, capacity, face_value_idr, payment_window_ms };
@@ -145,7 +148,7 @@ pub(super) fn records(orders: &[OrderSeen], payments: &[PaymentSeen], refunds: &
     }
 }
 
-/// Of a node, with records of its own.
+/// A scan of a node, with a fingerprint that differs from every other node's.
 pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
     let header = ScanHeader { node_id: node.into(), applied_index, ..ScanHeader::default() };
     Scan {
@@ -157,7 +160,7 @@ pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
     }
 }
 
-/// What a check says of one lot.
+/// Runs a check on one shard.
 pub(super) fn judged(evidence: &Evidence, lot: &Lot, check: impl Fn(&Case) -> Finding) -> Finding {
     of_case(evidence, lot, check).conclude()
 }
@@ -188,7 +191,7 @@ pub(super) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outco
     Op { nth, invoke, answers: smallvec![Answered { at_ns: ended_ns, outcome, is_late: false }] }
 }
 
-/// As the first execution at its place, in term 1.
+/// The response to a first execution at `log_index`, in term 1.
 pub(super) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
     Outcome::Written(Written { receipt: Receipt { place: at(log_index), replayed: false, term: 1 }, answer })
 }

@@ -1,4 +1,4 @@
-//! What is judged lot by lot, and put together for the run.
+//! Parallel execution of the per-order checks on all shards, and the merging of their results.
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -21,10 +21,10 @@ use crate::model::serial_code::SerialCodes;
 #[doc(hidden)]
 pub use super::case::Case;
 
-/// What lots came to.
+/// The merged results of the per-order checks.
 #[derive(Debug, Default)]
 pub struct OfLots {
-    /// One for each check.
+    /// One finding for each check.
     pub findings: Vec<Finding>,
     pub failures: OfOrders,
     pub accounts: accounting::Accounts,
@@ -77,58 +77,61 @@ impl OfLots {
         self.issued_ns.extend(other.issued_ns);
     }
 
-    /// Judges all lots, a few at once; with the moment of each call, in their order.
+    /// Checks all shards, a few at a time. Also returns the timing of every call, in history order.
     ///
     /// # Errors
-    /// What was sorted cannot be read.
-    pub fn judge(evidence: &Evidence, lots: &Lots, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
+    /// The shards' temporary files cannot be read.
+    pub fn judge(evidence: &Evidence, shards: &Lots, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
         let (reach, log_is_short) = (Reach::of(&evidence.shown), case::log_is_short(evidence));
         let next = AtomicUsize::new(0);
-        let judged: Mutex<Vec<(usize, Self)>> = Mutex::default();
-        // As they come, which takes memory little by little: that of the model is still being given back.
+        let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
+        // Filled in arrival order, so that memory is touched gradually while the model's memory is
+        // still being freed.
         let moments = Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
-        let judge_some = || {
+        let check_groups = || {
             loop {
-                let stack = next.fetch_add(1, Ordering::Relaxed);
-                if stack >= lots.stacks() {
+                let group = next.fetch_add(1, Ordering::Relaxed);
+                if group >= shards.stacks() {
                     return Ok::<_, io::Error>(());
                 }
-                let (mut of_stack, mut of_ops) = (Self::default(), Vec::new());
-                lots.read(stack, |lot| {
-                    of_stack.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, lot)));
-                    of_ops.extend(lot.ops.iter().map(|op| (op.nth, Moment::of(op))));
+                let (mut results, mut timings) = (Self::default(), Vec::new());
+                shards.read(group, |shard| {
+                    results.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, shard)));
+                    timings.extend(shard.ops.iter().map(|op| (op.nth, Moment::of(op))));
                 })?;
-                judged.lock().push((stack, of_stack));
-                moments.lock().extend(of_ops);
+                checked.lock().push((group, results));
+                moments.lock().extend(timings);
             }
         };
         let workers = std::thread::available_parallelism().map_or(1, usize::from).min(STACKS_AT_ONCE);
         std::thread::scope(|scope| {
-            let workers: Vec<_> = (0..workers).map(|_| scope.spawn(judge_some)).collect();
+            let workers: Vec<_> = (0..workers).map(|_| scope.spawn(check_groups)).collect();
             let results =
                 workers.into_iter().map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
             results.collect::<io::Result<Vec<()>>>()
         })?;
-        let mut judged = judged.into_inner();
-        // Whoever judged it: a run that is judged twice reads the same.
-        judged.sort_unstable_by_key(|(stack, _)| *stack);
+        let mut checked = checked.into_inner();
+        // Merge in a fixed order, so that the result does not depend on thread scheduling.
+        checked.sort_unstable_by_key(|(group, _)| *group);
         let mut all = Self::default();
-        judged.into_iter().for_each(|(_, of_stack)| all.merge(of_stack));
+        checked.into_iter().for_each(|(_, results)| all.merge(results));
         let (nths, moments) = moments.into_inner();
-        assert_eq!(moments.len(), evidence.calls, "every call is in a lot");
+        assert_eq!(moments.len(), evidence.calls, "every call belongs to a shard");
         Ok((all, in_their_order(nths, moments)))
     }
 }
 
-/// Puts each value where its number says, in place. `nths` has each number from 0 once.
+/// Moves each value to the index given by its entry in `nths`, in place. `nths` must be a
+/// permutation of `0..len`.
 ///
-/// Each swap brings one value home. They are made in passes, not along the cycles: so none waits for the memory of the one before.
+/// Each swap puts one value in its final position. Swapping in passes, instead of following cycles,
+/// means that no swap waits for the memory access of the previous one.
 fn in_their_order<T>(mut nths: Vec<u32>, mut values: Vec<T>) -> Vec<T> {
     while (0..).zip(&nths).any(|(at, nth)| at != *nth) {
         for at in 0..nths.len() {
             let home = nths[at] as usize;
             if home != at {
-                assert_ne!(nths[home], nths[at], "no call is in two lots");
+                assert_ne!(nths[home], nths[at], "no call belongs to two shards");
                 nths.swap(at, home);
                 values.swap(at, home);
             }
@@ -142,13 +145,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_value_comes_to_stand_where_its_number_says() {
+    fn values_move_to_their_indexes() {
         assert_eq!(in_their_order(vec![2, 0, 1, 3, 5, 4], "cabdfe".into()), b"abcdef");
     }
 
     #[test]
-    #[should_panic(expected = "no call is in two lots")]
-    fn a_number_that_is_there_twice_is_noticed_also_where_all_are_in_order() {
+    #[should_panic(expected = "no call belongs to two shards")]
+    fn duplicate_index_panics_even_if_sorted() {
         in_their_order(vec![0, 0, 2], vec![(); 3]);
     }
 }

@@ -1,17 +1,18 @@
-//! How far the log was known to reach, over time: each answer that names an index shows that it was committed by then.
+//! Commit progress over time, as clients saw it. A response that names a log index proves that the
+//! index was committed by then.
 
 use crate::util::hash::Map;
 
 #[derive(Debug)]
 pub struct Reach {
-    /// By time; each with the highest index that had been shown by then.
+    /// Sorted by time: the highest index that had been reported by then.
     highest: Vec<(u64, u64)>,
-    /// By index; each with the earliest answer from there or behind.
+    /// Sorted by index: the time of the earliest response with that index or a higher one.
     earliest: Vec<(u64, u64)>,
 }
 
 impl Reach {
-    /// `shown`: by index, the earliest answer that names it.
+    /// `shown` maps each index to the time of the earliest response that names it.
     #[must_use]
     pub fn of(shown: &Map<u64, u64>) -> Self {
         let mut earliest: Vec<(u64, u64)> = shown.iter().map(|(index, at_ns)| (*index, *at_ns)).collect();
@@ -31,20 +32,20 @@ impl Reach {
         Self { highest, earliest }
     }
 
-    /// The highest index that had been shown before `at_ns`; 0 if none.
+    /// The highest index reported before `at_ns`, or 0.
     #[must_use]
     pub fn before(&self, at_ns: u64) -> u64 {
         let count = self.highest.partition_point(|(shown_ns, _)| *shown_ns < at_ns);
         count.checked_sub(1).map_or(0, |last| self.highest[last].1)
     }
 
-    /// Ever; 0 if none.
+    /// The highest index ever reported, or 0.
     #[must_use]
     pub fn end(&self) -> u64 {
         self.highest.last().map_or(0, |(_, index)| *index)
     }
 
-    /// By when an index was surely committed. `None`: nobody was shown so much.
+    /// The time by which `index` was certainly committed. `None` if no response reached that index.
     #[must_use]
     pub fn committed_by(&self, index: u64) -> Option<u64> {
         let at = self.earliest.partition_point(|(shown, _)| *shown < index);
@@ -61,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_is_committed_by_the_earliest_answer_from_there_or_behind() {
+    fn index_is_committed_by_first_response_at_or_above_it() {
         let reach = reach();
         assert_eq!(
             [4, 5, 6, 7, 8, 9, 10].map(|index| reach.committed_by(index)),
@@ -70,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_shown_before_a_moment_is_the_highest_index_of_all_answers_before_it() {
+    fn before_returns_highest_index_reported_earlier() {
         let reach = reach();
         assert_eq!([40, 41, 60, 61, 90, 91].map(|at_ns| reach.before(at_ns)), [0, 7, 7, 9, 9, 9]);
         assert_eq!(reach.end(), 9);

@@ -1,4 +1,4 @@
-//! V8 and V17: however often something was asked or told, it happened once.
+//! V8 and V17: a request or payment notification takes effect once, however often it is sent.
 
 use crate::checks::evidence::{Moment, Op};
 use crate::checks::{Case, Evidence, Finding, Invariant};
@@ -17,8 +17,9 @@ fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
     })
 }
 
-/// Equal but for `replayed`, the term of who answered, and printed codes that only one of them has: an answer to a batch may lack
-/// them, and whether this one may, V3 says. A gateway's notice is told no serials at all.
+/// Compares two responses, ignoring `replayed`, the responder's term, and printed codes that only
+/// one of them has. A response to a batch may omit the codes; V3 checks whether it was allowed to.
+/// A response to a gateway's notification has no serials at all.
 fn same_answer(one: &Written, two: &Written) -> bool {
     if matches!(one.answer, WriteAnswer::Noticed { .. }) || matches!(two.answer, WriteAnswer::Noticed { .. }) {
         return one.receipt.place == two.receipt.place && one.answer.payment_outcome() == two.answer.payment_outcome();
@@ -43,15 +44,17 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
             finding.checked += 1;
             let index = Some(written.receipt.place.log_index);
             if op.invoke.request != first_op.invoke.request {
-                finding.violated(&[first_op.id(), op.id()], index, || "two bodies were accepted under one id".into());
+                finding.violated(&[first_op.id(), op.id()], index, || {
+                    "two different request bodies were accepted under one id".into()
+                });
             } else if !same_answer(first, written) {
                 finding.violated(&[first_op.id(), op.id()], index, || {
-                    // Printed codes are all that the words leave out.
+                    // The descriptions omit only the printed codes.
                     let same_words = describe::written_answer(&first.answer) == describe::written_answer(&written.answer);
                     let codes =
-                        if same_words && first.receipt.place == written.receipt.place { ", with other codes" } else { "" };
+                        if same_words && first.receipt.place == written.receipt.place { ", with different codes" } else { "" };
                     format!(
-                        "one request had two answers: {}; and: {}{codes}",
+                        "one request got two different responses: {}; and: {}{codes}",
                         describe::written(first),
                         describe::written(written)
                     )
@@ -60,14 +63,15 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
         }
         refused_behind(group, first_op, first, &mut finding);
         finding.checked += group.iter().filter(|op| is_refused_body(op, first_op)).count() as u64;
-        // Late answers are of the same call, so count calls, not answers.
+        // A late response belongs to the same call, so count calls, not responses.
         let originals = || writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id());
         if originals().any(|op| Some(op) != originals().next()) {
             let mut originals: Vec<u64> = originals().collect();
             originals.dedup();
             let index = Some(first.receipt.place.log_index);
-            finding
-                .violated(&originals, index, || format!("{} calls with one id say that they were the first", originals.len()));
+            finding.violated(&originals, index, || {
+                format!("{} calls with one id were each reported as the first execution", originals.len())
+            });
         }
     }
     finding
@@ -86,7 +90,7 @@ fn same_id_finding() -> Finding {
     Finding::of(Invariant::Idempotence)
 }
 
-/// What was done once is answered so for ever, whatever has become of it since.
+/// Once a request has succeeded, a repeat must never be refused, whatever has happened since.
 fn refused_behind(group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
     for op in group.iter().filter(|op| op.invoke.request == first_op.invoke.request) {
         let refused = op.answers.iter().find_map(|answer| match &answer.outcome {
@@ -95,13 +99,14 @@ fn refused_behind(group: &[&Op], first_op: &Op, first: &Written, finding: &mut F
         });
         if let Some((reason, place)) = refused {
             finding.violated(&[first_op.id(), op.id()], Some(place.log_index), || {
-                format!("one request was done at {} and refused at {place}, {reason}", first.receipt.place)
+                format!("a request succeeded at {} and its repeat was refused at {place} with {reason}", first.receipt.place)
             });
         }
     }
 }
 
-/// Another body under an id that was taken, and refused as it must be. (That it was refused for this, V11 says.)
+/// Whether `op` reused an id with a different body and was correctly refused. V11 checks the
+/// reason.
 fn is_refused_body(op: &Op, first: &Op) -> bool {
     let outcome = op.known().map(|answer| &answer.outcome);
     op.invoke.request != first.invoke.request && matches!(outcome, Some(Outcome::Refused { .. }))
@@ -114,7 +119,7 @@ pub fn one_effect_a_notice(case: &Case) -> Finding {
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
             finding.checked += 1;
             if op.answers.iter().any(|answer| matches!(answer.outcome, Outcome::Written(_))) {
-                finding.violated(&[op.id()], None, || "a notice was accepted that the gateway did not sign".into());
+                finding.violated(&[op.id()], None, || "a notification that the gateway did not sign was accepted".into());
             }
         }
         let mut answered = writes(group);
@@ -127,12 +132,12 @@ pub fn one_effect_a_notice(case: &Case) -> Finding {
             if !same_answer(first, written) {
                 finding.violated(&[first_op.id(), op.id()], Some(written.receipt.place.log_index), || {
                     let (one, two) = (first.receipt.place, written.receipt.place);
-                    format!("one notice had an effect at {one} and another at {two}")
+                    format!("one notification took effect at {one} and again at {two}")
                 });
             }
         }
         refused_behind(group, first_op, first, &mut finding);
-        // Accepted is what stands in the committed log, as this notice and no other.
+        // An accepted notification must be the command at its position in the committed log.
         for (op, written) in writes(group) {
             let log = &case.evidence.log;
             let place = written.receipt.place;
@@ -142,12 +147,12 @@ pub fn one_effect_a_notice(case: &Case) -> Finding {
             finding.checked += 1;
             if case.lot.at(place).is_none_or(|there| there.request != op.invoke.request) {
                 finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!("a notice was accepted as recorded at {place}, and does not stand there in the committed log")
+                    format!("a notification was reported as recorded at {place}, but the committed log does not have it there")
                 });
             }
         }
     }
-    finding.unsure_if_empty("no payment notice was accepted")
+    finding.unsure_if_empty("no payment notification was accepted")
 }
 
 #[cfg(test)]

@@ -1,10 +1,15 @@
-//! V11: linearizable, shown by a witness.
+//! V11: linearizability, with the log as the witness.
 //!
-//! Each answer carries its place in the log (a read the index that it is good for), so the order is known and need only be
-//! confirmed: one place is one call; a call made now stands above everything that was answered before; and the model, run in
-//! that order, answers the same. If all of that holds, the log's order *is* a linearization. Calls without an answer are in
-//! the log or never happened; the log says which, so nothing is searched. (A mistake in this reasoning would show in
-//! [`super::linearizability_search`], which knows nothing of places.)
+//! Each response carries its log position, and each read the index that it reflects, so the order
+//! is known and only has to be confirmed:
+//!
+//! - each position belongs to one call;
+//! - a call is ordered after every call that completed before it was sent;
+//! - the model, run in that order, gives the same responses.
+//!
+//! If all three hold, the log's order *is* a linearization. A call without a response is either in
+//! the log or never happened, and the log says which, so no search is needed. A mistake in this
+//! reasoning would show in [`super::linearizability_search`], which does not use log positions.
 
 use super::linearizability_search;
 use crate::checks::evidence::Command;
@@ -18,7 +23,8 @@ pub(crate) fn finding() -> Finding {
     Finding::of(Invariant::Linearizability)
 }
 
-/// Of the lot: each answer beside the command at its place. (Their order in real time is [`super::real_time_order`]'s.)
+/// Compares each response in the shard with the command at its log position.
+/// [`super::real_time_order`] checks the order in real time.
 #[must_use]
 pub fn linearizable(case: &Case) -> Finding {
     let mut finding = finding();
@@ -29,7 +35,7 @@ pub fn linearizable(case: &Case) -> Finding {
     finding
 }
 
-/// Each read beside the model at its index.
+/// Reports the replay's comparison of each read with the model at the read's index.
 #[must_use]
 pub fn reads_fit(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
@@ -38,16 +44,16 @@ pub fn reads_fit(evidence: &Evidence, replay: &Replay) -> Finding {
     }
     finding.checked += replay.reads_checked;
     if replay.reads_checked == 0 && evidence.moments.iter().any(|moment| !moment.is_write()) {
-        finding.unsure("reads were sent, and none of them could be checked");
+        finding.unsure("reads were sent, but none of them could be checked");
     }
     for (op, index, fault) in &replay.read_faults {
         finding.violated(&[*op], Some(*index), || fault.clone());
     }
-    finding.doubt(replay.reads_beyond, "reads are good for an index beyond the exported log");
-    finding.unsure_if_empty("nothing was answered")
+    finding.doubt(replay.reads_beyond, "reads have an index beyond the exported log");
+    finding.unsure_if_empty("no call got a response")
 }
 
-/// The place of an answer, and whether it says that it was the first there.
+/// The log position in a response, and whether the response claims to be the first execution.
 fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
     match outcome {
         Outcome::Written(written) => Some((written.receipt.place, !written.receipt.replayed)),
@@ -56,7 +62,7 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
     }
 }
 
-/// One place, one call; and what stands there is what was asked and answered.
+/// Each position belongs to one call, and holds that call's request and result.
 fn places(case: &Case, finding: &mut Finding) {
     let log = &case.evidence.log;
     let mut firsts: Vec<(Place, u64)> = Vec::new();
@@ -71,24 +77,28 @@ fn places(case: &Case, finding: &mut Finding) {
             match case.lot.at(place) {
                 None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!(
-                        "\"{}\" was answered at {place}, where something else stands",
+                        "the response to \"{}\" names position {place}, which holds another command",
                         describe::request(&op.invoke.request)
                     )
                 }),
                 None if case.log_is_short => beyond += 1,
                 None => finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!("it was answered at {place}, and nothing stands there")
+                    format!("the response names position {place}, but the log has no command there")
                 }),
                 Some(Command { request, .. }) if *request != op.invoke.request => {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         let (asked, there) = (describe::request(&op.invoke.request), describe::request(request));
-                        format!("\"{asked}\" was answered at {place}, where \"{there}\" stands")
+                        format!("the response to \"{asked}\" names position {place}, which holds \"{there}\"")
                     });
                 }
                 Some(Command { reply, .. }) => {
-                    // A second execution in the log is a replay there; its answer then names the first place, not this one.
+                    // A repeated command in the log is a replay. Its response must name the
+                    // position of the first execution, not this one.
                     let fault = if reply.replayed {
-                        Some(format!("it was answered as the first execution at {place}, which is a replay of {}", reply.place))
+                        Some(format!(
+                            "the response names {place} as the first execution, but that is a replay of {}",
+                            reply.place
+                        ))
                     } else {
                         answer_difference(&reply.answer, &answer.outcome)
                     };
@@ -99,16 +109,18 @@ fn places(case: &Case, finding: &mut Finding) {
             }
         }
     }
-    finding.doubt(beyond, "answers lie outside the exported log");
+    finding.doubt(beyond, "responses name a position outside the exported log");
     firsts.sort_unstable();
     firsts.dedup();
     for pair in firsts.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
         let place = pair[0].0;
-        finding.violated(&[pair[0].1, pair[1].1], Some(place.log_index), || format!("two calls were answered at {place}"));
+        finding.violated(&[pair[0].1, pair[1].1], Some(place.log_index), || {
+            format!("the responses to two calls both name position {place}")
+        });
     }
 }
 
-/// A read says what it is good for. Only a forged code is told without a read.
+/// Every read reports its log index. Only a forged code is recognised without reading the ledger.
 fn reads_have_a_mark(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
@@ -116,13 +128,13 @@ fn reads_have_a_mark(case: &Case, finding: &mut Finding) {
                 && read.read_index.is_none()
                 && read.answer != ReadAnswer::SerialForged
             {
-                finding.violated(&[op.id()], None, || "a read does not say which log index it is good for".into());
+                finding.violated(&[op.id()], None, || "the response to a read has no log index".into());
             }
         }
     }
 }
 
-/// Who is answered as a replay was executed again: the log has an execution for each such call.
+/// A call that is reported as a replay was executed again, so the log has a repeat for each one.
 fn executed_as_often_as_answered(case: &Case, finding: &mut Finding) {
     if case.log_is_short {
         return;
@@ -144,7 +156,10 @@ fn executed_as_often_as_answered(case: &Case, finding: &mut Finding) {
         let again = executed_again.get(&place).copied().unwrap_or(0);
         if ops.len() > again {
             finding.violated(&ops, Some(place.log_index), || {
-                format!("{} calls were answered as replays of {place}, which the log executes again {again} times", ops.len())
+                format!(
+                    "{} calls were reported as replays of {place}, but the log repeats that command {again} times",
+                    ops.len()
+                )
             });
         }
     }

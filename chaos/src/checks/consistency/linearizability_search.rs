@@ -1,9 +1,11 @@
-//! The ordinary search for a linearization, order by order: is there *any* sequence of an order's calls that fits real time
-//! and the answers? It uses no place, no index and no log, so it guards the reasoning of [`super::linearizability`].
+//! Conventional linearizability search, one order at a time: does *any* sequence of the order's
+//! calls fit real time and the responses? It uses no log and no log positions, so it guards the
+//! reasoning of [`super::linearizability`].
 //!
-//! After Wing and Gong, with Lowe's memory of visited states. Orders are independent objects but for the stock and the
-//! clock, so a refusal for want of stock and an expiry are allowed to happen at any time. Searched are all orders with an
-//! unknown call and one in a hundred of the rest.
+//! The algorithm is Wing and Gong's, with Lowe's cache of visited states. Orders are independent
+//! objects except for the stock and the clock, so an out-of-stock refusal and an expiry may happen
+//! at any time. The search covers every order with an unknown call, and one in a hundred of the
+//! rest.
 
 use crate::util::hash::{Map, Set};
 
@@ -14,38 +16,40 @@ use crate::history::{
 };
 use crate::model::order_text;
 
-/// Calls of one order that a search takes on: one bit each.
+/// The most calls of one order that a search can handle. Each takes one bit of a mask.
 const CALLS_MAX: usize = 64;
-/// States that one search visits before it gives up.
+/// The number of states after which a search gives up.
 const STATES_MAX: usize = 200_000;
-/// Of the orders without an unknown call, one in so many is searched.
+/// The sampling rate for orders without an unknown call.
 const SAMPLE_ONE_IN: u16 = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
 struct State {
     /// `None`: not placed.
     order: Option<OrderState>,
-    /// Who placed it: calls with an equal body share a number.
+    /// The number of the request body that placed the order. Calls with equal bodies share a
+    /// number.
     body: Option<usize>,
     first_number: Option<u64>,
     payments: Vec<(usize, PaymentOutcome)>,
-    /// The n-th is on the n-th stamp.
+    /// The n-th document carries the n-th stamp.
     documents: Vec<usize>,
-    /// What a void was shown to give back.
+    /// The refund that a void reported.
     refund_idr: Option<i64>,
 }
 
 struct Call<'a> {
     op: &'a Op,
     invoked_ns: u64,
-    /// `u64::MAX`: unknown, it may take effect at any time or never.
+    /// `u64::MAX` if the outcome is unknown: the call may take effect at any time, or never.
     returned_ns: u64,
     outcome: Option<&'a Outcome>,
-    /// Of a place: number of its body; of a payment: number of its name; of a stamp: number of its document.
+    /// Identifies an order's request body, a payment's name or a stamp's document.
     number: usize,
 }
 
-/// `ops`: all that concern an order are among them.
+/// Searches for a linearization of each selected order. `ops` must include all calls about an
+/// order.
 pub fn orders_can_be_explained(ops: &[Op], finding: &mut Finding) {
     let mut left_out = 0;
     for (order, ops) in to_be_searched(ops) {
@@ -59,11 +63,11 @@ pub fn orders_can_be_explained(ops: &[Op], finding: &mut Finding) {
         if !is_explained {
             let ids: Vec<u64> = ops.iter().map(|op| op.id()).collect();
             finding.violated(&ids, None, || {
-                format!("no sequence of the calls of order {} explains their answers", order_text(order))
+                format!("no sequence of the calls about order {} explains their responses", order_text(order))
             });
         }
     }
-    finding.doubt(left_out, "orders were left out by the search: too many calls, or too many states");
+    finding.doubt(left_out, "orders were skipped by the linearizability search: too many calls or states");
 }
 
 /// All orders with an unknown call, and the sample.
@@ -99,8 +103,9 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
         let answer = op.known();
         let outcome = answer.map(|answer| &answer.outcome);
         let is_read = matches!(op.invoke.request, Request::GetOrder { .. });
-        // What was not done, and reads and forgeries without an answer, constrain nothing. A payment's id may collide with another
-        // order's: that refusal says nothing of this one.
+        // Calls that were not done constrain nothing, nor do reads and forgeries without a
+        // response. A payment's id may collide with that of another order's payment; that refusal
+        // says nothing about this order.
         let says_nothing = match outcome {
             Some(Outcome::NotDone { .. }) => true,
             Some(Outcome::Refused { reason, .. }) => !REASONS.contains(&&**reason),
@@ -120,7 +125,7 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
     calls
 }
 
-/// Refusals that tell an order's state.
+/// Refusals that reveal an order's state.
 const REASONS: [&str; 11] = [
     "ORDER_ID_REUSED",
     "SERIES_UNKNOWN",
@@ -142,7 +147,7 @@ fn number_of<'a, T: PartialEq>(seen: &mut Vec<&'a T>, wanted: &'a T) -> usize {
     })
 }
 
-/// `None`: given up.
+/// Whether a linearization exists. `None` if the search gave up.
 fn explain(calls: &[Call]) -> Option<bool> {
     let must = (0..calls.len()).filter(|at| calls[*at].outcome.is_some()).fold(0_u64, |mask, at| mask | 1 << at);
     let mut visited = Set::default();
@@ -158,7 +163,7 @@ fn explain(calls: &[Call]) -> Option<bool> {
             return None;
         }
         let left = |at: &usize| done & (1 << at) == 0;
-        // Whoever was answered first among the rest bounds who may come next.
+        // The next call must have been sent before the earliest response among the remaining calls.
         let first_answer = (0..calls.len()).filter(left).map(|at| calls[at].returned_ns).min().unwrap_or(u64::MAX);
         for at in (0..calls.len()).filter(left).filter(|at| calls[*at].invoked_ns <= first_answer) {
             for before in [Some(state.clone()), expired(&state)].into_iter().flatten() {
@@ -173,8 +178,8 @@ fn expired(state: &State) -> Option<State> {
     (state.order == Some(OrderState::AwaitingPayment)).then(|| State { order: Some(OrderState::Expired), ..state.clone() })
 }
 
-/// The state after a call, if its answer can be given in this state. (An unknown call may also be refused for reasons that
-/// lie outside the order; that is the same as never having happened.)
+/// The state after a call, if its response is possible in this state. An unknown call may also have
+/// been refused for reasons outside the order, which is equivalent to never having happened.
 fn step(mut state: State, call: &Call) -> Option<State> {
     if let Some(Outcome::Refused { reason, .. }) = call.outcome {
         return may_refuse(&state, reason, call).then_some(state);
@@ -219,13 +224,13 @@ fn may_refuse(state: &State, reason: &str, call: &Call) -> bool {
     let is_issued = state.order == Some(OrderState::Issued);
     match reason {
         "ORDER_ID_REUSED" => state.body.is_some_and(|body| body != call.number),
-        // Of an order that is there, the refusals to place it say that it is there.
+        // A request to place an order that exists is never refused for these reasons.
         "SERIES_UNKNOWN" | "STOCK_EXHAUSTED" | "ORDER_UNKNOWN" => state.order.is_none(),
         "ORDER_ISSUED" => is_issued,
         "ORDER_VOIDED" => state.order == Some(OrderState::Voided),
         "ORDER_NOT_ISSUED" => state.order.is_some_and(|order| !matches!(order, OrderState::Issued | OrderState::Voided)),
         "ORDER_STAMPED" => is_issued && !state.documents.is_empty(),
-        // How many there are lies outside this state.
+        // This state does not track the order's quantity.
         "ORDER_EXHAUSTED" => is_issued && !state.documents.is_empty() && !state.documents.contains(&call.number),
         // The clock and the policy lie outside this state.
         "VOID_WINDOW_CLOSED" => is_issued && state.documents.is_empty(),
@@ -287,7 +292,8 @@ fn pay(mut state: State, call: &Call) -> Option<State> {
                 (Some(OrderState::Cancelled), _) => PaymentOutcome::OrderCancelled,
                 (Some(OrderState::Voided), _) => PaymentOutcome::OrderVoided,
                 (Some(OrderState::Issued), _) => PaymentOutcome::AlreadyPaid,
-                // Amount and stock lie outside this state: believe the answer, as far as it is one of these.
+                // This state does not track amount or stock, so trust a response that depends on
+                // them.
                 (_, Some((PaymentOutcome::WrongAmount, _))) => PaymentOutcome::WrongAmount,
                 (Some(OrderState::Expired), Some((PaymentOutcome::NoStock, _))) => PaymentOutcome::NoStock,
                 _ => PaymentOutcome::Applied,

@@ -1,9 +1,12 @@
-//! V9: *refused* and *not done* really had no effect.
+//! V9: a call that was *refused* or *not done* had no effect.
 //!
-//! Every command of a client in the log must have been sent by one, and every effect must come from a call that may have caused
-//! it: one that was answered as the first execution at that place, or one whose outcome is unknown. If all calls that can have
-//! caused it said *refused*, *not done* or *already there*, then one of them said so wrongly. And who refuses must say why, in
-//! the words of the protocol, and where: the ledger alone refuses a valid request, and it refuses at a place in the log.
+//! Every client command in the log must have been sent by a client. Every effect must come from a
+//! call that may have caused it: one that was reported as the first execution at that position, or
+//! one whose outcome is unknown. If all candidate calls were reported as *refused*, *not done* or a
+//! replay, one of those responses was wrong.
+//!
+//! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
+//! refuses a valid request, and it does so at a position in the log.
 
 use crate::checks::case::{NaturalId, Reach};
 use crate::checks::evidence::call_timing::DISK_LOW;
@@ -12,7 +15,7 @@ use crate::checks::{Case, Finding, Invariant};
 use crate::history::{Invoke, Outcome, Place, Purpose, Request};
 use crate::model::describe;
 
-/// How a notice is refused that is not its gateway's.
+/// The refusal reason for a notification that its gateway did not sign.
 const FORGED: &str = "FORGED";
 
 #[must_use]
@@ -28,7 +31,7 @@ pub fn refused_had_no_effect(case: &Case) -> Finding {
     finding.unsure_if_empty("the log holds no effect and no call was refused")
 }
 
-/// Every command of a client in the log was sent by one, and its effect, if it had any, is owned up to.
+/// Every client command in the log was sent by a client, and some call accounts for its effect.
 fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
     let evidence = case.evidence;
     let mut unexplained = 0;
@@ -37,17 +40,18 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         let Some(id) = NaturalId::of(request) else { continue };
         let group = || case.groups.get(&id).into_iter().flatten().copied();
         let same = || group().filter(|op| op.invoke.request == *request);
-        // (Nobody's word but the gateway's may cause anything.)
+        // A forged notification is never a legitimate cause.
         let is_forged = |op: &&Op| op.invoke.purpose == Purpose::Forged;
         let has_effect = !reply.replayed && reply.answer.has_effect();
         finding.checked += 1;
-        // A replay or a refusal changes nothing: it need not be owned up to, but somebody must have sent it.
+        // A replay or a refusal changes nothing, so no response has to report it. It must still
+        // have been sent.
         let is_cause = if has_effect { may_have_caused } else { came_in_time };
         if same().any(|op| !is_forged(&op) && is_cause(op, place, case.reach)) {
             continue;
         }
-        // What was answered from this place or from above it was called before that: the history has it. Above, the call
-        // may be one that a cut history lacks.
+        // A command at or below an index that some response reported was sent before that response,
+        // so the history has its call. Above that index, a truncated history may lack the call.
         if evidence.lacks_calls || (evidence.history_is_cut && place.log_index > case.reach.end()) {
             unexplained += 1;
             continue;
@@ -55,22 +59,23 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         let (forged, calls): (Vec<&Op>, Vec<&Op>) = same().partition(is_forged);
         let ops: Vec<u64> = calls.iter().chain(&forged).map(|op| op.id()).collect();
         finding.violated(&ops, Some(place.log_index), || match calls.iter().find_map(|op| denied(op)) {
-            Some(text) if has_effect => format!("the effect at {place} comes from a call that was answered: {text}"),
-            _ if calls.is_empty() && !forged.is_empty() => format!("a forged notice is the command at {place}"),
-            _ if calls.is_empty() => format!("nobody sent the command at {place}"),
-            _ if has_effect => format!("no call says that it caused the effect at {place}"),
-            _ => format!("nobody sent the command at {place} before something above it was answered"),
+            Some(text) if has_effect => format!("the effect at {place} comes from a call whose response was: {text}"),
+            _ if calls.is_empty() && !forged.is_empty() => format!("the command at {place} is a forged notification"),
+            _ if calls.is_empty() => format!("no client sent the command at {place}"),
+            _ if has_effect => format!("no call accounts for the effect at {place}"),
+            _ => format!("the command at {place} was already committed when a client first sent it"),
         });
     }
-    finding.doubt(unexplained, "commands of the log may come from calls that the history lacks");
+    finding.doubt(unexplained, "commands in the log may come from calls that are missing from the history");
 }
 
-/// No call can have caused what had been answered to somebody before it was made.
+/// A call cannot have caused an entry that was known to be committed before the call was sent.
 fn came_in_time(op: &Op, place: Place, reach: &Reach) -> bool {
     place.log_index > reach.before(op.invoke.at_ns)
 }
 
-/// A node repeats a call at the next leader when the one before was lost, so a call may be answered as the replay of itself.
+/// A node retries a call at the new leader after a leader change, so a call may be reported as a
+/// replay of itself.
 fn may_have_caused(op: &Op, place: Place, reach: &Reach) -> bool {
     let in_time = || came_in_time(op, place, reach);
     match op.known().map(|answer| &answer.outcome) {
@@ -85,34 +90,40 @@ fn denied(op: &Op) -> Option<String> {
     matches!(outcome, Outcome::Refused { .. } | Outcome::NotDone { .. }).then(|| describe::outcome(outcome))
 }
 
-/// The drill sends valid requests, so that nobody but the ledger may refuse one, and forged notices, which never get there.
+/// The drill sends only valid requests, which only the ledger may refuse, and forged notifications,
+/// which must never reach it.
 fn refusals_are_the_ledgers(case: &Case, finding: &mut Finding) {
     let (forged, genuine): (Vec<&Op>, Vec<&Op>) = case.lot.ops.iter().partition(|op| op.invoke.purpose == Purpose::Forged);
     for op in forged {
         let other = |outcome: &Outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason != *FORGED);
         if let Some(answer) = op.answers.iter().find(|answer| other(&answer.outcome)) {
-            finding.violated(&[op.id()], None, || format!("a forged notice was read: {}", describe::outcome(&answer.outcome)));
+            finding.violated(&[op.id()], None, || {
+                format!("a forged notification was processed: {}", describe::outcome(&answer.outcome))
+            });
         }
     }
     for op in genuine {
         let listed = refusals(&op.invoke.request);
         for answer in &op.answers {
-            let for_room = matches!(&answer.outcome, Outcome::NotDone { reason } if **reason == *DISK_LOW);
-            if for_room && !is_new_work(&op.invoke) {
-                finding.violated(&[op.id()], None, || format!("told {DISK_LOW}, and is no new order"));
+            let is_disk_low = matches!(&answer.outcome, Outcome::NotDone { reason } if **reason == *DISK_LOW);
+            if is_disk_low && !is_new_work(&op.invoke) {
+                finding.violated(&[op.id()], None, || format!("a call that is not a new order was rejected with {DISK_LOW}"));
             }
             let Outcome::Refused { reason, place, .. } = &answer.outcome else { continue };
             let index = place.map(|place| place.log_index);
             if !listed.contains(&&**reason) {
-                finding.violated(&[op.id()], index, || format!("refused, {reason}: the protocol lists no such refusal of it"));
+                finding.violated(&[op.id()], index, || {
+                    format!("refused with {reason}, which the protocol does not list for this request")
+                });
             } else if place.is_none() && op.invoke.request.is_write() {
-                finding.violated(&[op.id()], None, || format!("refused, {reason}, without the place in the log where it was"));
+                finding.violated(&[op.id()], None, || format!("refused with {reason}, but without a log position"));
             }
         }
     }
 }
 
-/// What may be turned away while the disks are low: an order, and what was sent together with one and is no money.
+/// Whether a call may be rejected while the disks are low: a new order, or a call that may share a
+/// batch with one and carries no money.
 fn is_new_work(invoke: &Invoke) -> bool {
     match invoke.request {
         Request::PlaceOrder { .. } => true,
@@ -121,8 +132,8 @@ fn is_new_work(invoke: &Invoke) -> bool {
     }
 }
 
-/// As the protocol files list them. A read is never refused: that an id is not known is an answer. But a list may be forgotten
-/// between two of its pages.
+/// The refusal reasons that the proto files list. A read is never refused, because "not found" is a
+/// valid response. A list, however, may expire between two pages.
 fn refusals(request: &Request) -> &'static [&'static str] {
     match request {
         Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY"],

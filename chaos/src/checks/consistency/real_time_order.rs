@@ -1,14 +1,15 @@
-//! All calls of the run in real time, for V10 and V11: nothing that was answered before a call was made may stand above it.
+//! Real-time order of all calls, for V10 and V11. A call must not be ordered before one that had
+//! completed when it was sent.
 
 use super::{linearizability, sessions};
 use crate::checks::evidence::{Asked, Known, Moment};
 use crate::checks::{Evidence, Finding};
 use crate::util::hash::Map;
 
-/// The highest index so far, and the op that was answered with it; (0, 0): none.
+/// The highest index so far and the op whose response reported it, or (0, 0) if there is none.
 type Floor = (u64, u32);
 
-/// Of the whole run, and of each session.
+/// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
 pub fn in_real_time(evidence: &Evidence) -> [Finding; 2] {
     let (mut of_run, mut of_sessions) = (linearizability::finding(), sessions::finding());
@@ -34,20 +35,20 @@ pub fn in_real_time(evidence: &Evidence) -> [Finding; 2] {
     [of_sessions, of_run]
 }
 
-/// Calls that an answer names an index of: as they were made, and as they were answered.
+/// The calls whose response names an index, sorted once by send time and once by response time.
 fn in_time(moments: &[Moment]) -> (Vec<&Moment>, Vec<&Moment>) {
     let names_one = |moment: &&Moment| {
         matches!(moment.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
     };
     let mut calls: Vec<&Moment> = moments.iter().filter(names_one).collect();
     let mut answers = calls.clone();
-    // Both are nearly in their order as they are: a stable sort takes little.
+    // Both lists are nearly sorted already, so a stable sort is fast.
     calls.sort_by_key(|moment| (moment.invoked_ns, moment.op));
     answers.sort_by_key(|moment| (moment.known_ns, moment.op));
     (calls, answers)
 }
 
-/// A read of what is so when it is asked.
+/// Whether the call is a linearizable read.
 fn is_good_for_now(moment: &Moment) -> bool {
     moment.known == Known::Read && matches!(moment.asked, Asked::Read | Asked::RefundsDue)
 }
@@ -55,27 +56,28 @@ fn is_good_for_now(moment: &Moment) -> bool {
 fn above_all_before(call: &Moment, floor: Floor, finding: &mut Finding) {
     let (index, op) = floor;
     let is_first = matches!(call.known, Known::Executed | Known::Issued | Known::RefusedThere);
-    // A replay or a weaker read says that its index exists, and no more.
+    // A replay or a weaker read only shows that its index exists.
     if op == 0 || !(is_first || is_good_for_now(call)) {
         return;
     }
     finding.checked += 1;
-    // Strictly above for a write: commands of one entry were all proposed before any of them was answered.
+    // A write must be strictly higher: all commands of an entry were proposed before any of them
+    // completed.
     let holds = if is_first { call.index > index } else { call.index >= index };
     if !holds {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
-            let what = if is_first { "a write stands" } else { "a read is good for" };
-            format!("{what} at index {}, and index {index} had been answered before it was asked", call.index)
+            let what = if is_first { "a write was committed" } else { "a read was served" };
+            format!("{what} at index {}, but index {index} had been reported before it was sent", call.index)
         });
     }
 }
 
-/// Within a session, a linearizable read is good for everything that the session was answered before it asked.
+/// A linearizable read reflects every response that its session had already received.
 fn session_goes_on(call: &Moment, (index, op): Floor, finding: &mut Finding) {
     finding.checked += 1;
     if call.index < index {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
-            format!("a session read at index {} after it had been answered at index {index}", call.index)
+            format!("a session read at index {} after it had received a response at index {index}", call.index)
         });
     }
 }
@@ -105,7 +107,8 @@ mod tests {
         op
     }
 
-    /// What is looked at and broken, of sessions and of the run, by a call behind a write at index 10 that was answered at 20.
+    /// Counts checks and violations, for sessions and for the run, of a call that follows a write
+    /// at index 10 which completed at time 20.
     fn behind(second: Op) -> ([u64; 2], [u64; 2]) {
         let ops = [write(1, [10, 20], FIRST_WRITE), second];
         let moments = ops.iter().map(Moment::of).collect();
@@ -119,13 +122,13 @@ mod tests {
     }
 
     #[test]
-    fn a_call_stands_above_all_that_was_answered_before_it() {
+    fn call_is_ordered_after_completed_calls() {
         let now = Consistency::Linearizable;
         for (second, expected) in [
             (write(2, [21, 30], 11), [1, 0]),
             (write(2, [21, 30], 10), [1, 1]),
             (write(2, [21, 30], 9), [1, 1]),
-            // Who was called when the other was answered overlaps with it.
+            // A call that is sent just as the other completes overlaps with it.
             (write(2, [20, 30], 9), [0, 0]),
             (read(2, [21, 30], 10, now), [1, 0]),
             (read(2, [21, 30], 11, now), [1, 0]),
@@ -138,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_reads_what_it_was_answered_before() {
+    fn session_reads_its_own_writes() {
         let now = Consistency::Linearizable;
         for (second, expected) in [
             (read(2, [21, 30], 10, now), [1, 0]),
@@ -152,13 +155,14 @@ mod tests {
     }
 
     #[test]
-    fn the_floor_is_the_highest_answer_and_not_the_last() {
+    fn floor_is_the_highest_index_not_the_latest() {
         let of_run = |ops: &[Op]| {
             let moments = ops.iter().map(Moment::of).collect();
             let [of_sessions, of_run] = in_real_time(&Evidence { moments, ..Evidence::default() });
             (of_sessions.violations, of_run.violations)
         };
-        // The third was called when the first, at 12, and the second, at 10, were answered; the order of the file is another.
+        // The third call is sent after the first (index 12) and the second (index 10) completed.
+        // The history lists them in another order.
         let first = of_another_session(write(1, [1, 20], 12));
         let second = write(2, [2, 22], 10);
         for (third, expected) in [
@@ -168,7 +172,7 @@ mod tests {
         ] {
             assert_eq!(of_run(&[third.clone(), second.clone(), first.clone()]), expected, "{third:?}");
         }
-        // A read that was good for more than its session's later answer.
+        // A read at a higher index than its session's later write.
         let far = read(1, [1, 20], 12, Consistency::Linearizable);
         let near = read(3, [25, 30], 11, Consistency::Linearizable);
         assert_eq!(of_run(&[far, second, near]), (1, 1));

@@ -1,4 +1,4 @@
-//! V10: an order moves only along the drawn arrows, and a session never reads backwards.
+//! V10: an order makes only valid state transitions, and a session never reads backwards.
 
 use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::{Listed, Op, Page};
@@ -9,7 +9,7 @@ use crate::history::{
 };
 use crate::model::order_text;
 
-/// An order's state at a place, as somebody saw it.
+/// One observation of an order's state at a log position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Observed {
     order: OrderId,
@@ -22,7 +22,8 @@ pub(crate) fn finding() -> Finding {
     Finding::of(Invariant::Monotonicity)
 }
 
-/// Of the lot's orders. (What a session reads is [`super::real_time_order`]'s.)
+/// Checks the state transitions of the shard's orders. [`super::real_time_order`] checks the reads
+/// of each session.
 #[must_use]
 pub fn arrows(case: &Case) -> Finding {
     let mut finding = finding();
@@ -45,7 +46,7 @@ pub fn arrows(case: &Case) -> Finding {
     finding.unsure_if_empty("no order was ever seen")
 }
 
-/// Over any number of steps.
+/// Whether `to` is reachable from `from` in any number of transitions.
 fn may_become(from: OrderState, to: OrderState) -> bool {
     match from {
         OrderState::AwaitingPayment => true,
@@ -80,7 +81,7 @@ impl Observations {
         self.0.push(Observed { order, place, state, op });
     }
 
-    /// A read that does not say what it is good for is V11's.
+    /// Skips a read without an index, which V11 reports.
     fn see_after(&mut self, order: OrderId, index: Option<u64>, state: OrderState, op: u64) {
         if let Some(index) = index {
             self.see(order, after(index), state, op);
@@ -129,7 +130,7 @@ impl Observations {
     }
 }
 
-/// In which state an order is behind a write that succeeded.
+/// The state of an order after a successful write.
 fn state_behind(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, OrderState)> {
     match request {
         Request::PlaceOrder { order, .. } => Some((*order, OrderState::AwaitingPayment)),
@@ -141,7 +142,8 @@ fn state_behind(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, Ord
     }
 }
 
-/// Behind a payment. `None`: there is no order, or it may be in several.
+/// The state of an order after a payment. `None` if there is no order, or several states are
+/// possible.
 const fn state_met(outcome: PaymentOutcome) -> Option<OrderState> {
     match outcome {
         PaymentOutcome::Applied | PaymentOutcome::AlreadyPaid => Some(OrderState::Issued),
@@ -165,7 +167,7 @@ fn state_that_refuses(request: &Request, reason: &str) -> Option<(OrderId, Order
     Some((*order, state))
 }
 
-/// A read shows the state after the whole entry: behind every place in it.
+/// A read reflects the whole entry, so it is ordered after every position in it.
 const fn after(log_index: u64) -> Place {
     Place { log_index, offset: u32::MAX }
 }
@@ -180,7 +182,7 @@ mod tests {
     use crate::history::{Consistency, OrderSeen};
 
     #[test]
-    fn an_order_goes_along_these_arrows_alone() {
+    fn only_these_transitions_are_valid() {
         use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
         let states = [AwaitingPayment, Issued, Cancelled, Expired, Voided];
         for (from, reached) in [
@@ -202,14 +204,14 @@ mod tests {
     }
 
     #[test]
-    fn at_one_place_an_order_has_one_state_and_later_one_that_it_may_have_become() {
+    fn observed_states_must_follow_valid_transitions() {
         use OrderState::{AwaitingPayment, Cancelled, Issued, Voided};
         let placed = || call(1, [1, 1], place(3), written(2, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
         let rows: [(Vec<Op>, u64, &[u64]); 6] = [
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Voided)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 9, Issued), seen(3, ORDER, 5, AwaitingPayment)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Cancelled)], 2, &[2, 3]),
-            // An arrow leads from one to the other, but not at once.
+            // The transition is valid, but not within one position.
             (vec![placed(), seen(2, ORDER, 5, AwaitingPayment), seen(3, ORDER, 5, Issued)], 2, &[2, 3]),
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 5, Issued)], 2, &[]),
             (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
@@ -222,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_tells_an_orders_state_is_held_to_what_the_others_tell() {
+    fn every_kind_of_response_reveals_the_state() {
         use OrderState::{Cancelled, Expired, Issued, Voided};
         let verify = || Request::VerifySerial { code: "".into(), consistency: Consistency::Linearizable, document: None };
         let void = || Request::VoidOrder { order: ORDER };
@@ -251,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_tells_when_its_order_was_issued_and_when_it_was_void() {
+    fn payment_reveals_when_its_order_was_issued_and_voided() {
         let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
         let paid_back = PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
         let request = Request::GetPayment { payment: paid_back.payment.clone(), consistency: Consistency::Linearizable };
@@ -266,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_shows_orders_as_of_its_index() {
+    fn list_shows_orders_as_of_its_index() {
         let listed = |index, state| Listed { op: index, index: Some(index), shown: Page::Order(order(state)) };
         let broken = |listed: Vec<Listed>| {
             let mut lot = lot(Vec::new());

@@ -1,5 +1,5 @@
-//! V12: every unknown becomes known within a bound after the heal, by asking with the id that the caller holds; and what the
-//! tool was told is not there, never comes.
+//! V12: after the heal, a caller can resolve every unknown outcome within a bound, using the id
+//! that it holds. A write that the tool's lookup reports as absent never takes effect later.
 
 use crate::util::hash::{Map, Set};
 
@@ -9,7 +9,7 @@ use crate::checks::{Case, Finding, Invariant};
 use crate::history::{OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
 use crate::util::stats::MS;
 
-/// What answers the question "what became of it?".
+/// The record whose lookup reveals the outcome of a call.
 #[derive(PartialEq, Eq, Hash)]
 enum Subject<'a> {
     Series([u8; 3]),
@@ -41,7 +41,7 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::UnknownsResolve);
     let evidence = case.evidence;
     let Some(heal_ns) = evidence.phase_start(Phase::Heal) else {
-        finding.unsure("the history has no heal mark");
+        finding.unsure("the history does not record the heal");
         return finding;
     };
     let bound_ns = evidence.facts.bounds.known_within_ms.saturating_mul(MS);
@@ -55,10 +55,11 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
     }
     for op in given_up() {
         finding.checked += 1;
-        // A late answer of its own, or any answer to a call that was made after this one was given up.
+        // The outcome is revealed by the call's own late response, or by the response to a call
+        // that was sent after this one was given up. That call must be a retry of the same request
+        // or a linearizable read. A read cannot resolve a stamp, because an order does not show
+        // which documents its stamps are on.
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
-        // (What became of a cancel, the answer to another placing does not tell; a read does, unless it may be an old one.)
-        // (Which documents its stamps are on, an order does not show: that is asked by sending it again.)
         let is_stamp = matches!(op.invoke.request, Request::StampDocument { .. });
         let tells = |other: &Op| {
             let asked = &other.invoke.request;
@@ -67,14 +68,15 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         let later = |other: &Op| other.invoke.at_ns >= op.ended_ns() || other.id() == op.id();
         let asked: Vec<&&Op> = asked.filter(|other| tells(other) && later(other)).collect();
         let known = asked.iter().filter_map(|other| Some((knowledge(other)?, other.invoke.purpose)));
-        // Traffic goes on after the heal: nobody can ask about a call before it was given up.
+        // Traffic continues after the heal, and a call cannot be looked up before it is given up.
         let ended_ns = if op.answers.is_empty() { heal_ns } else { op.ended_ns().max(heal_ns) };
-        // A sender that gave up asks no more: until the tool's own question the system kept nobody waiting.
+        // A client that gave up sends nothing more, so the time until the tool's own lookup is not
+        // the system's delay.
         let questions = asked.iter().filter(|other| other.invoke.purpose == Purpose::Ask);
         let question_ns = questions.map(|question| question.invoke.at_ns).min().unwrap_or(0);
         let took = |(known_ns, purpose): (u64, Purpose)| match purpose {
             Purpose::Ask => known_ns.saturating_sub(question_ns.max(ended_ns)),
-            // The tool stayed with a node that did not answer, and V14 says so.
+            // The tool kept waiting on an unresponsive node, which V14 reports.
             Purpose::FreshWrite => 0,
             _ => known_ns.saturating_sub(ended_ns),
         };
@@ -83,26 +85,28 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
             Some(took_ns) => {
                 let (took_ms, bound_ms) = (took_ns / MS, bound_ns / MS);
                 let why = format!(
-                    "it became known {took_ms} ms after the heal, its end and the question, the bound is {bound_ms} ms"
+                    "the outcome became known {took_ms} ms after the latest of the heal, the call's end and the lookup; \
+                     the bound is {bound_ms} ms"
                 );
                 finding.missed(&[op.id()], why);
             }
             None if asked.len() > 1 => {
-                finding.unsure(format!("op {} stayed unknown: it was asked about and nothing answered", op.id()))
+                finding.unsure(format!("the outcome of op {} stayed unknown: no retry or lookup resolved it", op.id()))
             }
-            None => finding.unsure(format!("op {} stayed unknown: nobody asked", op.id())),
+            None => finding.unsure(format!("the outcome of op {} stayed unknown: it was never retried or looked up", op.id())),
         }
     }
     denied_is_final(case, &by_subject, &mut finding);
     finding
 }
 
-/// The tool asks when no node can have a call any more that was given up, and behind a write that went through the log after
-/// them all. What is denied then must not stand above the index that the denial is good for.
+/// A write that the tool's lookup reports as absent must not take effect above the lookup's index.
+/// The tool sends its lookups once no node can still hold an abandoned call, and after a fresh
+/// write has passed through the log as a barrier.
 fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
     let Some(barrier_ns) = case.evidence.fresh_write_ns else {
         return finding
-            .doubt(by_subject.len() as u64, "ids of calls that were given up could not be asked about behind a fresh write");
+            .doubt(by_subject.len() as u64, "ids with an unknown outcome could not be looked up after a fresh write");
     };
     let mut denials: Map<NaturalId<'_>, Vec<(&Op, &Op, u64)>> = Map::default();
     for op in case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && op.known().is_none()) {
@@ -125,13 +129,13 @@ fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding
         let then_came = |(op, _, index): &&(&Op, &Op, u64)| op.invoke.request == *request && place.log_index > *index;
         for (op, question, index) in denied.filter(then_came) {
             finding.violated(&[op.id(), question.id()], Some(place.log_index), || {
-                format!("it was not there at index {index}, long after it was given up, and took effect at {place}")
+                format!("the write was absent at index {index}, long after it was given up, but took effect at {place}")
             });
         }
     }
 }
 
-/// The index as of which the answer to a question says that `request` had no effect.
+/// The index at which the response to `question` shows that `request` had no effect.
 fn denied_at(request: &Request, question: &Op) -> Option<u64> {
     let Outcome::Read(read) = &question.known()?.outcome else { return None };
     let is_denied = match (request, &read.answer) {
@@ -150,7 +154,7 @@ fn was_given_up(op: &Op) -> bool {
     op.answers.first().is_none_or(|answer| matches!(answer.outcome, Outcome::Unknown { .. }))
 }
 
-/// When a call told what is so. *Not done* tells nothing of an earlier call.
+/// The time at which a call got a definite outcome. *Not done* says nothing about an earlier call.
 fn knowledge(op: &Op) -> Option<u64> {
     let known = op.known()?;
     (!matches!(known.outcome, Outcome::NotDone { .. })).then_some(known.at_ns)

@@ -1,4 +1,4 @@
-//! What the check of `failures_2024` catches, and what it lets pass.
+//! Tests of the checks for the five failures of 2024.
 
 use super::*;
 use crate::checks::fixtures::{
@@ -27,7 +27,8 @@ fn with_tallies(tallies: [Tally; 3]) -> OfOrders {
     of_orders
 }
 
-/// Of one replica, which has applied nine entries: paid but no quota, paid twice, burned stamp.
+/// The tallies of paid but no quota, paid twice and burned stamp, for one replica that has applied
+/// nine entries.
 fn counted(ops: Vec<Op>, records: ScanRecords) -> [Tally; 3] {
     counted_with(ops, Vec::new(), records)
 }
@@ -51,7 +52,7 @@ fn paid(log_index: u64) -> Op {
 }
 
 #[test]
-fn a_payment_that_was_taken_has_its_serials_or_is_owed_back() {
+fn accepted_payment_has_serials_or_a_refund() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let issued = || order(OrderState::Issued);
     let unserved = OrderSeen { serials: None, ..issued() };
@@ -66,7 +67,7 @@ fn a_payment_that_was_taken_has_its_serials_or_is_owed_back() {
         (paid(5), records(&[of_another], &[payment(Applied)], &[]), (1, 1)),
         (paid(5), records(&[issued()], &[payment(AlreadyPaid)], &[]), (1, 1)),
         (paid(9), records(&[], &[], &[]), (1, 1)),
-        // The replica had not got there.
+        // The replica is lagging.
         (paid(10), records(&[], &[], &[]), (1, 0)),
         (call(1, [1, 2], pay("one"), unknown()), records(&[], &[], &[]), (0, 0)),
     ] {
@@ -75,20 +76,20 @@ fn a_payment_that_was_taken_has_its_serials_or_is_owed_back() {
     let too_few = OrderSeen { quantity: 4, ..issued() };
     assert_eq!(counted(vec![paid(5)], records(&[too_few], &[payment(Applied)], &[]))[0], (1, 1), "one stamp is missing");
     let refunds_alone = records(&[], &[], &[refund(RefundReason::AlreadyPaid)]);
-    assert_eq!(counted(vec![paid(5)], refunds_alone)[0], (1, 1), "owed back, and not there");
+    assert_eq!(counted(vec![paid(5)], refunds_alone)[0], (1, 1), "a refund without its payment");
 }
 
 #[test]
-fn a_payment_of_the_log_counts_as_taken_though_nobody_was_told() {
+fn logged_payment_counts_without_a_response() {
     let lost = call(1, [1, 2], pay("one"), unknown());
     let answer = Answer::Recorded { outcome: PaymentOutcome::Applied, serials: None };
     let logged = |log_index| logged(log_index, pay("one"), answer.clone());
     assert_eq!(counted_with(vec![lost.clone()], vec![logged(5)], records(&[], &[], &[]))[0], (1, 1));
-    assert_eq!(counted_with(vec![lost], vec![logged(10)], records(&[], &[], &[]))[0], (1, 0), "the replica had not got there");
+    assert_eq!(counted_with(vec![lost], vec![logged(10)], records(&[], &[], &[]))[0], (1, 0), "the replica is lagging");
 }
 
 #[test]
-fn a_second_payment_is_owed_back_whole() {
+fn second_payment_is_refunded_in_full() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let named = |id, outcome| PaymentSeen { payment: name(id), ..payment(outcome) };
     let owed = |amount_idr| RefundSeen { payment: name("two"), amount_idr, ..refund(RefundReason::AlreadyPaid) };
@@ -108,14 +109,14 @@ fn a_second_payment_is_owed_back_whole() {
     ] {
         let ops: Vec<Op> = (1..).zip(&payments).map(told).collect();
         assert_eq!(counted(ops.clone(), records(&[], &payments, &refunds))[1], expected, "{payments:?}");
-        // Of the second, no replica holds anything.
+        // No replica has a record of the second payment.
         let forgotten = counted(ops, records(&[], &payments[..1], &[]))[1];
         assert_eq!(forgotten, (expected.0, expected.0), "{payments:?}");
     }
 }
 
 #[test]
-fn a_document_whose_first_stamp_was_lost_gets_the_same_again() {
+fn retried_stamp_gets_the_same_serial() {
     let document = [7; 32];
     let stamp = |op, outcome| call(op, [1, 2], Request::StampDocument { order: ORDER, document }, outcome);
     let stamped = |number| written(6, WriteAnswer::Stamped { series: *b"A24", number, code: "".into() });
@@ -133,14 +134,14 @@ fn a_document_whose_first_stamp_was_lost_gets_the_same_again() {
         (vec![stamp(1, unknown()), stamp(2, stamped(5))], Some(6), (1, 1)),
         (vec![stamp(1, unknown()), stamp(2, stamped(5)), stamp(3, stamped(6))], Some(5), (1, 1)),
         (vec![never_answered, stamp(2, stamped(5))], Some(5), (1, 0)),
-        // Nothing was lost, or nothing was shown after it.
+        // No response was lost, or no serial was returned afterwards.
         (vec![stamp(1, stamped(5)), stamp(2, stamped(5))], Some(6), (0, 0)),
         (vec![stamp(1, unknown()), stamp(2, unknown())], Some(5), (0, 0)),
         (vec![stamp(1, unknown()), stamp(2, written(6, WriteAnswer::Cancelled))], Some(5), (0, 0)),
     ] {
         assert_eq!(counted(ops.clone(), on(number))[2], expected, "{ops:?} {number:?}");
     }
-    // The lost call had used up number 5, and what was answered and is kept is another one.
+    // The lost call used up number 5, but the retry and the replica have another number.
     let first = || logged(6, Request::StampDocument { order: ORDER, document }, Answer::Stamped { series: *b"A24", number: 5 });
     let tries = |number| vec![stamp(1, unknown()), stamp(2, stamped(number))];
     assert_eq!(counted_with(tries(6), vec![first()], on(Some(6)))[2], (1, 1));
@@ -150,11 +151,15 @@ fn a_document_whose_first_stamp_was_lost_gets_the_same_again() {
         records.orders.insert(ORDER, OrderSeen { stamped, ..order(OrderState::Issued) });
         records
     };
-    assert_eq!([1, 2].map(|stamped| counted(tries(5), counts(stamped))[2]), [(1, 0), (1, 1)], "two are used up, one is on it");
+    assert_eq!(
+        [1, 2].map(|stamped| counted(tries(5), counts(stamped))[2]),
+        [(1, 0), (1, 1)],
+        "two are used up, but only one is on a document"
+    );
 }
 
 #[test]
-fn what_lots_show_adds_up() {
+fn shard_results_add_up() {
     let of = |n| [(n, 2 * n), (3 * n, 4 * n), (5 * n, 6 * n)];
     let mut all = with_tallies(of(2));
     all.merge(with_tallies(of(3)));
@@ -172,7 +177,7 @@ fn an_outage() -> Evidence {
 }
 
 #[test]
-fn while_a_node_is_down_writes_are_counted_that_were_sent_and_accepted_then() {
+fn only_writes_within_an_outage_are_counted() {
     let accepted = |sent_ms: u64, answered_ms: u64| {
         let write = Acknowledged { intended_ns: sent_ms * MS, invoked_ns: sent_ms * MS, returned_ns: answered_ms * MS };
         accepted_in_outages(&an_outage(), &[write])
@@ -182,9 +187,10 @@ fn while_a_node_is_down_writes_are_counted_that_were_sent_and_accepted_then() {
 }
 
 #[test]
-fn while_a_node_is_down_orders_and_payments_go_on_alike() {
+fn orders_and_payments_both_continue_during_an_outage() {
     use FaultStage::{Effective, Healed, Injected};
-    // Of each kind, so many calls that were accepted, and not; and so many other faults at that time.
+    // `orders` and `payments` count the accepted and the failed calls. `faults` is the number of
+    // faults at that time.
     let happens_beside = |faults: u32, orders: [usize; 2], payments: [usize; 2]| {
         let mut evidence = an_outage();
         for (fault, (stage, at_ms)) in
@@ -206,11 +212,11 @@ fn while_a_node_is_down_orders_and_payments_go_on_alike() {
     assert_eq!(happens([1, TRIED_MIN], [1, TRIED_MIN]), 0);
     assert_eq!(happens([TRIED_MIN, 0], [0, TRIED_MIN]), 1, "no payment gets through");
     assert_eq!(happens([0, TRIED_MIN], [0, TRIED_MIN - 1]), 1, "too few payments to say");
-    assert_eq!(happens_beside(2, [0, TRIED_MIN], [0, TRIED_MIN]), 0, "whose doing it is, nobody can say");
+    assert_eq!(happens_beside(2, [0, TRIED_MIN], [0, TRIED_MIN]), 0, "the outage cannot be attributed to one fault");
 }
 
 #[test]
-fn the_five_are_told_with_what_the_checks_found() {
+fn failures_include_the_findings_of_their_invariants() {
     let due = Request::ListRefundsDue { page_size: 1, page_token: "".into(), after: None };
     let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
     let other = |op| Moment::of(&call(op, [1, 2], pay("one"), read.clone()));
@@ -244,7 +250,7 @@ fn the_five_are_told_with_what_the_checks_found() {
 }
 
 #[test]
-fn an_answer_from_the_log_is_one_that_was_accepted() {
+fn replayed_response_counts_as_accepted() {
     let replayed = Written {
         receipt: Receipt { place: at(5), replayed: true, term: 1 },
         answer: WriteAnswer::Noticed { outcome: PaymentOutcome::Applied },
@@ -254,41 +260,44 @@ fn an_answer_from_the_log_is_one_that_was_accepted() {
 }
 
 #[test]
-fn a_failure_that_was_never_tried_is_told_as_that_and_unsure_where_it_should_have_been() {
+fn untried_failure_is_inconclusive_only_if_provoked() {
     let of = |provoked: &[String]| Failure2024::of(new(FailureOf2024::BurnedStamp), &[], provoked);
     assert_eq!(of(&[]).state(), "not tried");
     assert_eq!(of(&["unknown".to_owned()]).state(), "not tried");
     let provoked = of(&["burned-stamp".to_owned()]);
-    assert!(provoked.state() == "unsure" && provoked.inconclusive[0].contains("never in its way"), "{provoked:?}");
+    assert!(
+        provoked.state() == "inconclusive" && provoked.inconclusive[0].contains("never reached that situation"),
+        "{provoked:?}"
+    );
     let mut finding = new(FailureOf2024::BurnedStamp);
     finding.checked = 3;
     assert_eq!(Failure2024::of(finding, &[], &["burned-stamp".to_owned()]).state(), "never");
 }
 
 #[test]
-fn a_verdict_of_an_older_tool_is_read() {
+fn verdict_of_an_older_tool_is_readable() {
     let old = r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
     let old: Failure2024 = serde_json::from_str(old).unwrap();
     assert_eq!((old.state().as_str(), old.finding().checked), ("never", 7));
 }
 
 #[test]
-fn a_payment_that_the_log_refuses_was_not_taken() {
+fn payment_refused_in_the_log_is_not_counted() {
     let refused = logged(5, pay("one"), Answer::Refused { reason: "PAYMENT_ID_REUSED".into(), differs: vec![] });
     assert_eq!(counted_with(Vec::new(), vec![refused], records(&[], &[], &[]))[0], (0, 0));
 }
 
 #[test]
-fn a_lost_payment_is_told_by_its_name_and_with_all_its_calls() {
+fn lost_payment_is_reported_with_its_name_and_calls() {
     let evidence = Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
     let lot = lot(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
     let told = of_case(&evidence, &lot, |case| OfOrders::of(case).0[0].shown[0].clone());
     assert_eq!(told.ops, [1, 2]);
-    assert!(told.text.starts_with("payment midtrans/one was taken"), "{told:?}");
+    assert!(told.text.starts_with("payment midtrans/one was accepted"), "{told:?}");
 }
 
 #[test]
-fn faults_just_before_and_after_an_outage_excuse_nothing() {
+fn adjacent_faults_do_not_excuse_an_outage() {
     use FaultStage::{Effective, Healed, Injected};
     let mut evidence = an_outage();
     evidence.facts.bounds.first_success_ms = 10;

@@ -1,4 +1,5 @@
-//! V4: every number of a series is issued, void, reserved or free, and those that were given out leave no gap.
+//! V4: every number of a series is issued, voided, reserved or free, and allocated numbers have no
+//! gaps.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use crate::history::{OrderState, SeriesCode};
 use crate::model::{order_text, series_code, series_text};
 use crate::proto::admin::Series;
 
-/// What the orders of one series hold.
+/// The serials that the orders of one series hold.
 #[derive(Debug, Default)]
 pub struct Held {
     /// First number and quantity of everything that was ever issued.
@@ -27,7 +28,7 @@ impl Held {
     }
 }
 
-/// By node and series.
+/// Serial counts by node and series.
 #[derive(Debug, Default)]
 pub struct Accounts(BTreeMap<(u16, SeriesCode), Held>);
 
@@ -43,7 +44,7 @@ fn finding() -> Finding {
     Finding::of(Invariant::SerialAccounting)
 }
 
-/// Of the lot's orders: what they hold, and whether it fits their state.
+/// Sums the serials of the shard's orders, and checks that they match each order's state.
 #[must_use]
 pub fn accounts(case: &Case) -> (Accounts, Finding) {
     let (mut accounts, mut finding) = (Accounts::default(), finding());
@@ -53,7 +54,7 @@ pub fn accounts(case: &Case) -> (Accounts, Finding) {
     (accounts, finding)
 }
 
-/// Over the final scans; of the time before, V6 compares the sums of samples with the log's.
+/// Checks the final scans. For earlier times, V6 compares the sampled totals with the log's.
 #[must_use]
 pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding {
     let mut finding = finding();
@@ -67,7 +68,7 @@ pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding
         for (_, code) in accounts.0.keys().filter(|(of, _)| *of == node) {
             let text = series_text(*code);
             finding.violated(&[], Some(scan.header.applied_index), || {
-                format!("node {node}: orders of series {text}, which is not there")
+                format!("node {node}: there are orders for series {text}, but the series is missing")
             });
         }
     }
@@ -87,7 +88,7 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
             (OrderState::AwaitingPayment, None) => held.reserved += quantity,
             (OrderState::Cancelled | OrderState::Expired, None) => {}
             (state, _) => finding.violated(&[], Some(index), || {
-                format!("node {node}: order {} is {state:?} and its serials do not fit that", order_text(order.order))
+                format!("node {node}: order {} is {state:?}, but its serials do not match that state", order_text(order.order))
             }),
         }
     }
@@ -100,7 +101,7 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: Held, finding: &mut
     for (first, quantity) in held.given_out {
         if first != next {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: series {code}: number {next} was to be given out next, {first} was")
+                format!("node {node}: series {code}: the next number to allocate was {next}, but {first} was allocated")
             });
         }
         next = first.saturating_add(u64::from(quantity));
@@ -110,7 +111,10 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: Held, finding: &mut
     if sums != kept || sums.0.saturating_add(sums.1).saturating_add(sums.2) > series.capacity {
         finding.violated(&[], Some(index), || {
             let capacity = series.capacity;
-            format!("node {node}: series {code} counts (issued, voided, reserved) {kept:?} of {capacity}, its orders {sums:?}")
+            format!(
+                "node {node}: series {code} counts (issued, voided, reserved) {kept:?} of {capacity}, \
+                 but its orders sum to {sums:?}"
+            )
         });
     }
 }

@@ -1,5 +1,6 @@
-//! V1: what was acknowledged is in the final scan of every replica, and every record of a scan is what the log makes it: a
-//! replica neither lost, nor changed, nor made up anything that nobody happened to be told.
+//! V1: every acknowledged write is in the final scan of every replica, and every scanned record
+//! matches the replayed log. The second part catches records that were lost, changed or invented
+//! even if no client saw them.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +13,14 @@ fn finding() -> Finding {
     Finding::of(Invariant::Durability)
 }
 
-/// Of the lot: what was acknowledged.
+/// Looks up each acknowledged write of the shard in the final scans.
 #[must_use]
 pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
     let mut finding = finding();
     let evidence = case.evidence;
     let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
     let mut lagging = BTreeSet::new();
-    // The same bytes hold the same orders: look into each content once.
+    // Identical scans hold the same orders, so each distinct scan is examined once.
     let distinct: Vec<_> = case.scans().collect();
     for op in &case.lot.ops {
         for answer in &op.answers {
@@ -28,7 +29,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
             let place = written.receipt.place;
             for (node, scan) in &evidence.scans {
                 if place.log_index > scan.header.applied_index && place.log_index <= furthest {
-                    // Behind is not lost, but then nothing was shown of this replica.
+                    // A lagging replica has not lost the write, but it does not confirm it either.
                     lagging.insert(*node);
                 }
             }
@@ -38,7 +39,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                 }
                 if let Some(lost) = what_is_lost(scan, records, op, written) {
                     finding.violated(&[op.id()], Some(place.log_index), || {
-                        format!("{lost}, on node {node}, acknowledged at {place}")
+                        format!("node {node}: {lost}; the write was acknowledged at {place}")
                     });
                     break;
                 }
@@ -46,12 +47,13 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
         }
     }
     for node in lagging {
-        finding.unsure(format!("node {node} was scanned before it had everything that was acknowledged"));
+        finding.unsure(format!("node {node} was scanned before it had applied every acknowledged write"));
     }
     finding
 }
 
-/// Their records, and which replicas were scanned.
+/// Reports the replay's comparison of the scans with the model, and any replica that was not
+/// scanned.
 #[must_use]
 pub fn replicas_are_whole(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
@@ -73,12 +75,12 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
         (Request::OpenSeries { series, .. }, _) => {
             let code = series_text(*series);
             let there = scan.series.iter().any(|record| record.series_code == code);
-            (!there).then(|| format!("series {code} is not there"))
+            (!there).then(|| format!("series {code} is missing"))
         }
         (Request::PlaceOrder { order, quantity, account, .. }, _) => match records.orders.get(order) {
-            None => Some(format!("order {} is not there", order_text(*order))),
+            None => Some(format!("order {} is missing", order_text(*order))),
             Some(seen) if seen.placed != place || seen.quantity != *quantity || seen.account != *account => {
-                Some(format!("order {} is there as another, placed at {}", order_text(*order), seen.placed))
+                Some(format!("order {} differs from the request, and was placed at {}", order_text(*order), seen.placed))
             }
             Some(_) => None,
         },
@@ -87,9 +89,9 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
             answer @ (WriteAnswer::Recorded { outcome, .. } | WriteAnswer::Noticed { outcome }),
         ) => {
             let id = &payment.payment_id;
-            let Some(seen) = records.payments.get(payment) else { return Some(format!("payment {id} is not there")) };
+            let Some(seen) = records.payments.get(payment) else { return Some(format!("payment {id} is missing")) };
             if seen.recorded != place || seen.order != *order || seen.amount_idr != *amount_idr || seen.outcome != *outcome {
-                return Some(format!("payment {id} is there as another: {:?} at {}", seen.outcome, seen.recorded));
+                return Some(format!("payment {id} differs from the response: it is {:?} at {}", seen.outcome, seen.recorded));
             }
             if *outcome != PaymentOutcome::Applied {
                 return None;
@@ -99,18 +101,18 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
         (Request::CancelOrder { order }, _) => match records.orders.get(order) {
             Some(seen) if seen.state == OrderState::Cancelled && seen.settled == Some(place) => None,
             Some(seen) => Some(format!("order {} is {:?}, not cancelled", order_text(*order), seen.state)),
-            None => Some(format!("cancelled order {} is not there", order_text(*order))),
+            None => Some(format!("cancelled order {} is missing", order_text(*order))),
         },
         (Request::VoidOrder { order }, _) => match records.orders.get(order) {
             Some(seen) if seen.state == OrderState::Voided && seen.settled == Some(place) => None,
             Some(seen) => Some(format!("order {} is {:?}, not voided", order_text(*order), seen.state)),
-            None => Some(format!("voided order {} is not there", order_text(*order))),
+            None => Some(format!("voided order {} is missing", order_text(*order))),
         },
         (Request::StampDocument { order, document }, WriteAnswer::Stamped { number, .. }) => {
             let text = order_text(*order);
             match records.stampings.get(&(*order, *document)) {
                 Some(seen) if (seen.place, seen.number) == (place, *number) => None,
-                Some(seen) => Some(format!("a document of order {text} is there with serial {}, not {number}", seen.number)),
+                Some(seen) => Some(format!("a document of order {text} has serial {}, not {number}", seen.number)),
                 None => Some(format!("serial {number} of order {text} is on no document")),
             }
         }
@@ -120,11 +122,11 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
             let kept = settled.is_some_and(|(amount, settled)| {
                 amount == *amount_idr && settled.place == place && settled.reference == *reference
             });
-            (!kept).then(|| format!("the refund of payment {} is there as {settled:?}", payment.payment_id))
+            (!kept).then(|| format!("the refund of payment {} is stored as {settled:?}", payment.payment_id))
         }
         (Request::SetPolicy { version, .. }, _) => {
             let set = scan.policies.iter().find(|policy| policy.version == *version).and_then(|policy| policy.set);
-            (set != Some(place)).then(|| format!("policy {version} is there as set at {set:?}"))
+            (set != Some(place)).then(|| format!("policy {version} is stored as set at {set:?}"))
         }
         _ => None,
     }
@@ -132,17 +134,17 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
 
 fn issue_lost(records: &ScanRecords, order: [u8; 16], place: Place, answer: &WriteAnswer) -> Option<String> {
     let text = || order_text(order);
-    let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {} is not there", text())) };
+    let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {} is missing", text())) };
     let there = seen.serials.as_ref().map(|serials| (serials.first_number, serials.quantity));
     let issued = match answer {
         WriteAnswer::Recorded { serials, .. } => serials.as_ref().map(|range| (range.first_number, range.quantity)),
-        // A notice is not told which.
+        // The response to a notification has no serials.
         _ => there,
     };
-    // A void is a later step; the serials stay the order's.
+    // A later void leaves the serials with the order.
     let is_last_step = seen.state == OrderState::Issued && seen.settled == Some(place);
     let kept = (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;
-    (!kept).then(|| format!("order {} is {:?} with serials {there:?}, was issued {issued:?}", text(), seen.state))
+    (!kept).then(|| format!("order {} is {:?} with serials {there:?}, but was issued {issued:?}", text(), seen.state))
 }
 
 #[cfg(test)]

@@ -1,11 +1,14 @@
-//! V18: an order has its payment window, no less and not much more, by the tool's own clock, whatever the nodes' clocks did.
+//! V18: an order gets its full payment window and not much more, by the tool's clock, whatever the
+//! nodes' clocks did.
 //!
-//! The tool does not know when an entry was committed, but it knows bounds. An order was not placed before its first call was sent;
-//! and whatever answered from an index at or behind an entry shows that the entry was committed by then. If less than the window
-//! lies between the two, the order cannot have had its time, and a payment that came in time met an expired order.
+//! The tool does not know when an entry was committed, but it has bounds. An order was not placed
+//! before its first call was sent, and any response with an entry's index or a higher one shows
+//! that the entry was committed by then. If those two times are less than the window apart, the
+//! order expired early, and a payment that arrived in time would have found it expired.
 //!
-//! An order that never expires keeps its stamps from everybody else. So at the end none may wait whose time was over long before, by
-//! the ledger's time or by the tool's, while the cluster took writes.
+//! An order that never expires keeps its stamps from other buyers. So at the end of the run, no
+//! order may still await payment if its window ended long before, by the ledger's clock or the
+//! tool's, while the cluster was accepting writes.
 
 use crate::checks::case::NaturalId;
 use crate::checks::evidence::Scan;
@@ -36,7 +39,7 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
         let window_ms = u64::try_from(expired.window_ms).unwrap_or(0);
         if had_ms + limits::CLOCK_SLACK_MS < window_ms {
             finding.violated(&[first.id()], Some(expired.place.log_index), || {
-                format!("an order that may wait {window_ms} ms had expired {had_ms} ms after its first call")
+                format!("an order with a payment window of {window_ms} ms had expired {had_ms} ms after its first call")
             });
         }
     }
@@ -47,28 +50,31 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
 fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
     let evidence = case.evidence;
     let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
-    // One that has not got so far may hold it as it was: V1 says so.
+    // A lagging replica may still hold the order as unpaid. V1 reports the lag.
     let furthest = evidence.scans.values().map(|scan| scan.header.applied_index).max();
     for (node, scan, records) in case.scans().filter(|(_, scan, _)| Some(scan.header.applied_index) == furthest) {
         for order in records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment) {
             let Some(fresh_ns) = evidence.fresh_write_ns else {
-                finding.doubt(1, "orders wait in replicas, and no fresh write shows that anybody could have expired them");
+                finding.doubt(1, "orders still await payment, and no fresh write shows that a leader could have expired them");
                 continue;
             };
-            // Since then somebody was there who could have expired it.
+            // Since the fresh write, there has been a leader that could expire the order.
             let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
             let late_ms = over_for_ms(case, scan, scan_ns, order).min(well_ms);
             if late_ms > limits::EXPIRED_WITHIN_MS {
                 finding.violated(&[], Some(order.placed.log_index), || {
                     let (order, count) = (order_text(order.order), order.quantity);
-                    format!("node {node}: order {order} keeps {count} stamps, unpaid, {late_ms} ms after its time was over")
+                    format!(
+                        "node {node}: unpaid order {order} still reserves {count} stamps {late_ms} ms after its window ended"
+                    )
                 });
             }
         }
     }
 }
 
-/// How long an order's time has been over, by the ledger's time or by the tool's clock; 0 if it is not.
+/// The time since an order's window ended, by the ledger's clock or the tool's. 0 if it has not
+/// ended.
 fn over_for_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 {
     let ledger_time_ms = scan.header.totals.as_ref().map_or(0, |totals| totals.ledger_time_ms);
     let by_ledger = u64::try_from(ledger_time_ms.saturating_sub(order.expires_at_ms)).unwrap_or(0);
@@ -78,7 +84,7 @@ fn over_for_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64
     by_ledger.max(by_tool)
 }
 
-/// As the log has it.
+/// The orders that the log shows as placed.
 fn placed(case: &Case) -> Set<OrderId> {
     let placed = case.lot.commands.iter().filter(|command| matches!(command.reply.answer, Answer::Placed { .. }));
     placed.filter_map(|command| command.request.placed_order()).collect()
@@ -95,7 +101,8 @@ mod tests {
 
     const WINDOW_MS: i64 = 60_000;
 
-    /// What is looked at and broken: an order whose first call was sent at two seconds expired at index 8, and index 9 was shown.
+    /// Counts checks and violations for an order that was first sent at two seconds and expired at
+    /// index 8. Index 9 was reported at `shown_ms`.
     fn judge(is_placed: bool, expires: bool, shown_ms: Option<u64>) -> (u64, u64) {
         let shown = shown_ms.map(|at_ms| (9, at_ms * MS)).into_iter().collect();
         let mut lot = lot(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
@@ -108,19 +115,19 @@ mod tests {
     }
 
     #[test]
-    fn an_order_has_its_window_from_its_first_call_on() {
+    fn window_counts_from_the_first_call() {
         let slack_ms = limits::CLOCK_SLACK_MS;
         assert_eq!(judge(true, true, Some(62_000)), (1, 0));
         // Clocks of one machine may differ by so much.
         assert_eq!(judge(true, true, Some(62_000 - slack_ms)), (1, 0));
         assert_eq!(judge(true, true, Some(62_000 - slack_ms - 1)), (1, 1));
         assert_eq!(judge(true, false, Some(3_000)), (1, 0));
-        assert_eq!(judge(true, true, None), (1, 0), "when it was committed, nobody knows");
+        assert_eq!(judge(true, true, None), (1, 0), "the commit time is unknown");
         assert_eq!(judge(false, true, Some(3_000)), (0, 0), "it was never placed");
     }
 
-    /// How many orders wait in vain: one was placed at index 2, which was shown after a second, and may wait for a minute. Of two
-    /// replicas, the first has applied nine entries.
+    /// Counts overdue orders. One order with a one-minute window was placed at index 2, which was
+    /// reported at one second. The first of two replicas has applied nine entries.
     fn waiting(state: OrderState, [fresh_ms, scan_ms]: [u64; 2], ledger_time_ms: i64, other_applied: u64) -> u64 {
         let mut scans = [scan(1, 9), scan(2, other_applied)];
         scans[0].header.totals = Some(Totals { ledger_time_ms, ..Totals::default() });
@@ -137,29 +144,29 @@ mod tests {
     }
 
     #[test]
-    fn without_a_fresh_write_nothing_is_known_of_an_order_that_waits() {
+    fn unpaid_order_is_inconclusive_without_a_fresh_write() {
         let mut lot = lot(Vec::new());
         lot.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
         let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
         let finding = judged(&evidence, &lot, orders_expire_in_time).conclude();
-        assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders wait"), "{finding:?}");
+        assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"), "{finding:?}");
     }
 
     #[test]
-    fn at_the_end_no_order_waits_whose_time_was_over_long_before() {
+    fn no_order_is_long_overdue_at_the_end() {
         const LATE_MS: u64 = limits::EXPIRED_WITHIN_MS;
         let (placed_ms, window_ms) = (1_000, 60_000);
         let over_ms = placed_ms + window_ms;
         let waits = |times, ledger_time_ms| waiting(OrderState::AwaitingPayment, times, ledger_time_ms, 9);
         assert_eq!(waits([2_000, over_ms + LATE_MS], 0), 0);
-        assert_eq!(waits([2_000, over_ms + LATE_MS + 1], 0), 1, "the ledger's time stood still");
+        assert_eq!(waits([2_000, over_ms + LATE_MS + 1], 0), 1, "the ledger's clock stalled");
         let took_writes_again_ms = over_ms + 2 * LATE_MS;
-        assert_eq!(waits([took_writes_again_ms, took_writes_again_ms + LATE_MS], 0), 0, "before that nobody may have led");
+        assert_eq!(waits([took_writes_again_ms, took_writes_again_ms + LATE_MS], 0), 0, "there may have been no leader before");
         let expires_at_ms = order(OrderState::AwaitingPayment).expires_at_ms;
         let late_ms = i64::try_from(LATE_MS).unwrap();
         assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms), 0);
         assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms + 1), 1, "by the ledger's own time");
         assert_eq!(waiting(OrderState::Expired, [2_000, 90_000], 0, 9), 0);
-        assert_eq!(waiting(OrderState::AwaitingPayment, [2_000, 90_000], 0, 10), 0, "this replica has not got there yet");
+        assert_eq!(waiting(OrderState::AwaitingPayment, [2_000, 90_000], 0, 10), 0, "this replica is lagging");
     }
 }

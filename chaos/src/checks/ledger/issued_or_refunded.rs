@@ -1,4 +1,5 @@
-//! V5: every payment stands for issued stamps or is owed back, never both, in everything that was ever shown.
+//! V5: every payment has either issued stamps or a refund, never both, across all responses and
+//! scans.
 
 use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
@@ -10,14 +11,14 @@ use crate::history::{
 use crate::model::order_text;
 use crate::util::hash::Map;
 
-/// What was ever shown: of a payment its outcome and its refund, of an order the payment that was applied, that it was voided, and
-/// that a stamp of it is on a document; each with who saw it first.
+/// Everything that was observed, each fact with the op that saw it first: the outcome and refund of
+/// each payment, and for each order its applied payment, its void and its use on a document.
 #[derive(Default)]
 struct Seen<'a> {
     outcomes: Map<&'a PaymentName, (PaymentOutcome, u64)>,
     applied: Map<OrderId, (&'a PaymentName, u64)>,
     refunds: Map<&'a PaymentName, (&'a RefundSeen, u64)>,
-    /// With a log index at which it was.
+    /// Includes a log index at which the order was already voided.
     voided: Map<OrderId, (u64, u64)>,
     stamped: Map<OrderId, u64>,
 }
@@ -29,7 +30,7 @@ impl<'a> Seen<'a> {
         let first = *self.outcomes.entry(name).or_insert((outcome, op));
         if first.0 != outcome {
             finding.violated(&named([first.1, op]), None, || {
-                format!("payment {id} was shown as {:?} and as {outcome:?}", first.0)
+                format!("payment {id} was reported both as {:?} and as {outcome:?}", first.0)
             });
         }
         if outcome != PaymentOutcome::Applied {
@@ -38,12 +39,12 @@ impl<'a> Seen<'a> {
         let first = *self.applied.entry(order).or_insert((name, op));
         if first.0 != name {
             finding.violated(&named([first.1, op]), None, || {
-                format!("order {} was issued for payment {} and for {id}", order_text(order), first.0.payment_id)
+                format!("order {} was issued both for payment {} and for payment {id}", order_text(order), first.0.payment_id)
             });
         }
     }
 
-    /// A refund stays what it became due as, and is settled once.
+    /// A refund keeps its amount, reason and position, and is settled once.
     fn see_refund(&mut self, finding: &mut Finding, shown: &'a RefundSeen, op: u64) {
         finding.checked += 1;
         let id = &shown.payment.payment_id;
@@ -51,14 +52,17 @@ impl<'a> Seen<'a> {
         let owed = |refund: &RefundSeen| (refund.amount_idr, refund.reason, refund.due);
         if owed(first.0) != owed(shown) {
             finding.violated(&named([first.1, op]), None, || {
-                format!("payment {id} was shown as owed back {:?} and {:?}", owed(first.0), owed(shown))
+                format!("the refund due for payment {id} was reported both as {:?} and as {:?}", owed(first.0), owed(shown))
             });
         }
         match (&first.0.settled, &shown.settled) {
             (Some(one), Some(two)) if one != two => finding.violated(&named([first.1, op]), None, || {
-                format!("the refund of payment {id} was shown as settled as {} and as {}", one.reference, two.reference)
+                format!(
+                    "the refund of payment {id} was reported as settled with two references, {} and {}",
+                    one.reference, two.reference
+                )
             }),
-            // The one that says more is kept.
+            // Keep the observation that has the settlement.
             (None, Some(_)) => {
                 self.refunds.insert(&shown.payment, (shown, op));
             }
@@ -130,14 +134,17 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// Over everything that was shown, whenever.
+    /// Cross-checks all observations, regardless of when they were made.
     fn conclude(&self, finding: &mut Finding) {
         for (payment, (refund, op)) in &self.refunds {
             let Some((outcome, other)) = self.outcomes.get(payment) else { continue };
             finding.checked += 1;
             if refund.reason != RefundReason::of(*outcome).unwrap_or(RefundReason::Void) {
                 finding.violated(&named([*op, *other]), None, || {
-                    format!("payment {} was shown as {outcome:?} and as owed back for {:?}", payment.payment_id, refund.reason)
+                    format!(
+                        "payment {} was reported as {outcome:?}, but its refund has the reason {:?}",
+                        payment.payment_id, refund.reason
+                    )
                 });
             }
         }
@@ -145,19 +152,20 @@ impl<'a> Seen<'a> {
             finding.checked += 1;
             if let Some(other) = self.stamped.get(order) {
                 finding.violated(&named([*op, *other]), None, || {
-                    format!("order {} was voided and a stamp of it is on a document", order_text(*order))
+                    format!("order {} was voided, but one of its stamps is on a document", order_text(*order))
                 });
             }
         }
     }
 
-    /// Who was told that an order is void has money to get: no replica that has got so far may hold it as issued.
+    /// A buyer whose order was voided is due a refund, so every replica that has reached that index
+    /// must hold the order as voided.
     fn stays_void(&self, finding: &mut Finding, (node, scan, records): (u16, &Scan, &ScanRecords)) {
         let applied = scan.header.applied_index;
         for (order, (index, op)) in self.voided.iter().filter(|(_, (index, _))| *index <= applied) {
             let Some(there) = records.orders.get(order).filter(|there| there.state != OrderState::Voided) else { continue };
             finding.violated(&named([*op, IN_A_SCAN]), Some(*index), || {
-                format!("order {} was voided, and node {node} holds it as {:?}", order_text(*order), there.state)
+                format!("order {} was voided, but node {node} holds it as {:?}", order_text(*order), there.state)
             });
         }
     }
@@ -167,7 +175,7 @@ fn finding() -> Finding {
     Finding::of(Invariant::IssuedOrRefunded)
 }
 
-/// What says how much is refunded is there once.
+/// Each version of the policy, which sets the refund for a void, is stored once.
 #[must_use]
 pub fn no_policy_twice(evidence: &Evidence) -> Finding {
     let mut finding = finding();
@@ -175,7 +183,7 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
         let mut versions: Vec<u32> = scan.policies.iter().map(|policy| policy.version).collect();
         versions.sort_unstable();
         for pair in versions.windows(2).filter(|pair| pair[0] == pair[1]) {
-            finding.violated(&[], None, || format!("node {node}: policy {} is there twice", pair[0]));
+            finding.violated(&[], None, || format!("node {node}: policy {} is stored twice", pair[0]));
         }
     }
     finding
@@ -212,7 +220,7 @@ fn named(ops: [u64; 2]) -> Vec<u64> {
     ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
-/// In a scan: an order was issued exactly if a payment was applied to it.
+/// In a scan, an order is issued if and only if a payment was applied to it.
 fn issued_without_payment(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for order in records.orders.values() {
         let payment = order.paid_by.as_ref().and_then(|name| records.payments.get(name));
@@ -227,15 +235,16 @@ fn issued_without_payment(finding: &mut Finding, node: u16, records: &ScanRecord
         let order = records.orders.get(&payment.order);
         if order.is_none_or(|order| order.paid_by.as_ref() != Some(&payment.payment)) {
             let id = &payment.payment.payment_id;
-            finding.violated(&[], None, || format!("node {node}: payment {id} is applied and its order does not name it"));
+            finding.violated(&[], None, || format!("node {node}: payment {id} is applied, but its order does not name it"));
         }
     }
     for doubled in &records.doubled {
-        finding.violated(&[], None, || format!("node {node}: {doubled} is there twice"));
+        finding.violated(&[], None, || format!("node {node}: {doubled} is stored twice"));
     }
 }
 
-/// In a scan: a payment is owed back, or was, exactly if it does not stand for issued stamps; whole, if it never did.
+/// In a scan, a payment has a refund if and only if it does not pay for issued stamps. The refund
+/// is the full amount if the payment was never applied.
 fn owed_back(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
         finding.checked += 1;
@@ -257,12 +266,15 @@ fn owed_back(finding: &mut Finding, node: u16, records: &ScanRecords) {
         if !fits {
             let owed = refund.map(|refund| (refund.amount_idr, refund.reason));
             finding.violated(&[], None, || {
-                format!("node {node}: payment {id} is {:?}, its order {state:?}, owed back: {owed:?}", payment.outcome)
+                format!(
+                    "node {node}: payment {id} is {:?} and its order is {state:?}, but its refund is {owed:?}",
+                    payment.outcome
+                )
             });
         }
     }
     for name in records.refunds.keys().filter(|name| !records.payments.contains_key(*name)) {
-        finding.violated(&[], None, || format!("node {node}: payment {} is owed back and not there", name.payment_id));
+        finding.violated(&[], None, || format!("node {node}: payment {} is missing, but has a refund", name.payment_id));
     }
 }
 

@@ -1,11 +1,11 @@
-//! V6: the sums of money say at every index that nothing was lost or made up.
+//! V6: the money totals balance at every observed index, so no money was lost or created.
 
 use crate::checks::evidence::ScanRecords;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{LedgerTotals, OrderState, PaymentOutcome, wire};
 use crate::util::hash::Map;
 
-/// What the records of each scan sum to, by node; the policy's version apart.
+/// The sums over the records of each scan, by node. The policy version is not included.
 #[derive(Debug, Default)]
 pub struct Sums(Map<u16, LedgerTotals>);
 
@@ -40,12 +40,14 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         finding.checked += 1;
         if !balances(&totals) {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: what was received is not issued, held, due or refunded: {totals:?}")
+                format!("node {node}: the money received does not equal issued + held + refund due + refunded: {totals:?}")
             });
         } else if let Some(expected) = replay.totals_at(index)
             && *expected != totals
         {
-            finding.violated(&[], Some(index), || format!("node {node}: sums are {totals:?}, the log makes {expected:?}"));
+            finding.violated(&[], Some(index), || {
+                format!("node {node}: the totals are {totals:?}, but the log gives {expected:?}")
+            });
         }
     }
     for (node, scan) in &evidence.scans {
@@ -55,10 +57,12 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         let kept = scan.header.totals.as_ref().map(wire::totals);
         if kept != Some(counted) {
             let index = Some(scan.header.applied_index);
-            finding.violated(&[], index, || format!("node {node}: its records sum to {counted:?}, it keeps {kept:?}"));
+            finding.violated(&[], index, || {
+                format!("node {node}: its records sum to {counted:?}, but its stored totals are {kept:?}")
+            });
         }
     }
-    finding.unsure_if_empty("no sums were sampled")
+    finding.unsure_if_empty("no totals were sampled")
 }
 
 fn balances(totals: &LedgerTotals) -> bool {
@@ -67,7 +71,7 @@ fn balances(totals: &LedgerTotals) -> bool {
     accounted.and_then(|sum| sum.checked_add(refunded_idr)) == Some(received_idr)
 }
 
-/// What a void held back stands in no record: it is the order's amount less what the refund gives back.
+/// The money that voids retained. No record stores it: it is the order's amount minus the refund.
 fn held(records: &ScanRecords) -> i64 {
     let mut held_idr = 0;
     for order in records.orders.values().filter(|order| order.state == OrderState::Voided) {
@@ -139,7 +143,8 @@ fn add_all(sums: &mut LedgerTotals, more: &LedgerTotals) {
     add(&mut sums.refunded_idr, more.refunded_idr);
 }
 
-/// Absurd amounts of a damaged ledger must not stop the judge: a wrapped sum is not the one that is kept either.
+/// Absurd amounts in a corrupted ledger must not panic the checker. A wrapped sum still differs
+/// from the stored total.
 const fn add(sum: &mut i64, amount_idr: i64) {
     *sum = sum.wrapping_add(amount_idr);
 }

@@ -1,6 +1,8 @@
-//! V7: the provider's books and the ledger, joined: each charge is a payment of the same order and amount, and nothing is a
-//! payment that nobody charged; each pay-out is a settled refund of the same amount and name, and no refund is settled that was
-//! not paid out, or paid out twice.
+//! V7: reconciliation of the payment provider's records with the ledger.
+//!
+//! Each charge is a payment with the same order and amount, and each payment was charged. Each
+//! payout is a settled refund with the same amount and reference, each settled refund was paid out,
+//! and none is paid out twice.
 
 use std::cell::LazyCell;
 
@@ -19,7 +21,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted) {
         if charges.insert(&event.payment, event).is_some() {
             let id = &event.payment.payment_id;
-            finding.unsure(format!("payment {id} was charged twice under one name: the tool's mistake"));
+            finding.unsure(format!("payment {id} was charged twice under one id, which is a bug in the tool"));
         }
     }
     charged_is_recorded(case, &charges, &mut finding);
@@ -28,7 +30,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     let paid_out = paid_out(case, &mut finding);
     paid_out_is_settled(case, &paid_out, &mut finding);
     settled_is_paid_out(case, &paid_out, &mut finding);
-    finding.unsure_if_empty("nobody was charged, and no payment is recorded")
+    finding.unsure_if_empty("nothing was charged and no payment was recorded")
 }
 
 fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>, finding: &mut Finding) {
@@ -43,27 +45,36 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
             match records.payments.get(*name) {
                 Some(seen) if (seen.order, seen.amount_idr) == (charge.order, charge.amount_idr) => {}
                 Some(seen) => finding.violated(&ops(), index, || {
-                    format!("node {node}: payment {id} was charged as {}, {} is recorded", charge.amount_idr, seen.amount_idr)
+                    format!(
+                        "node {node}: payment {id} was charged as {}, but recorded as {}",
+                        charge.amount_idr, seen.amount_idr
+                    )
                 }),
-                // Refused for good: the gateway tells of it no more.
+                // The refusal is final, so the gateway will not send the notification again.
                 None if calls.iter().any(|op| is_refused(op, charge)) => {
                     let ops: Vec<u64> = calls.iter().map(|op| op.id()).collect();
                     finding.violated(&ops, index, || {
-                        format!("node {node}: payment {id} of {} was charged and refused, and is not there", charge.amount_idr)
+                        format!(
+                            "node {node}: payment {id} of {} is missing: it was charged, and its notification was refused",
+                            charge.amount_idr
+                        )
                     });
                 }
                 None if accepted().next().is_none() => undelivered += 1,
                 None if accepted().any(|(log_index, _)| log_index <= scan.header.applied_index) => {
                     finding.violated(&ops(), index, || {
-                        format!("node {node}: payment {id} of {} was charged and accepted, and is not there", charge.amount_idr)
+                        format!(
+                            "node {node}: payment {id} of {} is missing, although it was charged and accepted",
+                            charge.amount_idr
+                        )
                     });
                 }
-                // This replica was scanned before it had got there: V1 says so.
+                // This replica was scanned before it reached that index, which V1 reports.
                 None => {}
             }
         }
     }
-    finding.doubt(undelivered, "charges are not in the ledger, and no notice of them was accepted");
+    finding.doubt(undelivered, "charges are not in the ledger, and no notification of them was accepted");
 }
 
 fn recorded_is_charged(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>, finding: &mut Finding) {
@@ -73,20 +84,20 @@ fn recorded_is_charged(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
     for (node, scan, records) in case.scans() {
         for name in records.payments.keys().filter(|name| !charges.contains_key(*name)) {
             finding.checked += 1;
-            // The charge is in the part of the history that is not there.
+            // The charge is in the missing part of the history.
             if case.evidence.history_is_cut || noticed.contains(name) {
                 uncharged += 1;
                 continue;
             }
             finding.violated(&[], Some(scan.header.applied_index), || {
-                format!("node {node}: payment {} is recorded, and nobody was charged", name.payment_id)
+                format!("node {node}: payment {} is recorded, but was never charged", name.payment_id)
             });
         }
     }
-    finding.doubt(uncharged, "payments have no charge in the books, which lack a part");
+    finding.doubt(uncharged, "payments have no charge in the provider's records, which are incomplete");
 }
 
-/// By payment, the transfer's name and amount.
+/// The reference and amount of each payout, by payment.
 type PaidOut<'a> = Map<&'a PaymentName, (&'a Text, i64)>;
 
 fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
@@ -95,7 +106,7 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
         let ProviderStep::PaidOut { reference } = &event.step else { continue };
         if paid_out.insert(&event.payment, (reference, event.amount_idr)).is_some() {
             let id = &event.payment.payment_id;
-            finding.unsure(format!("the refund of payment {id} was paid out twice: the tool's mistake"));
+            finding.unsure(format!("the refund of payment {id} was paid out twice, which is a bug in the tool"));
         }
     }
     paid_out
@@ -111,7 +122,7 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             finding.checked += 1;
             let id = &name.payment_id;
             let is_settled = records.refunds.get(*name).is_some_and(|refund| refund.settled.is_some());
-            // This replica was scanned before it had got there: V1 says so.
+            // This replica was scanned before it reached that index, which V1 reports.
             if is_behind && !is_settled {
                 continue;
             }
@@ -119,26 +130,34 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             let accepted: Vec<u64> = calls.iter().filter(|op| accepted_at(op).is_some()).map(|op| op.id()).collect();
             match records.refunds.get(*name) {
                 None => finding.violated(&accepted, index, || {
-                    format!("node {node}: {amount_idr} was paid out for payment {id}, which is not owed back")
+                    format!("node {node}: {amount_idr} was paid out for payment {id}, which has no refund due")
                 }),
                 Some(refund) if refund.amount_idr != *amount_idr => finding.violated(&accepted, index, || {
-                    format!("node {node}: {amount_idr} was paid out for payment {id}, {} is owed back", refund.amount_idr)
+                    format!(
+                        "node {node}: {amount_idr} was paid out for payment {id}, but the refund due is {}",
+                        refund.amount_idr
+                    )
                 }),
                 Some(refund) => match &refund.settled {
                     Some(settled) if settled.reference == **reference => {}
                     Some(settled) => finding.violated(&accepted, index, || {
-                        format!("node {node}: payment {id} was paid back as {reference}, settled as {}", settled.reference)
+                        format!(
+                            "node {node}: the refund of payment {id} was paid out as {reference}, but settled as {}",
+                            settled.reference
+                        )
                     }),
-                    // (An answer that was lost, V1 tells.)
+                    // V1 covers a settlement whose response was lost.
                     None if accepted.is_empty() => untold += 1,
                     None => finding.violated(&accepted, index, || {
-                        format!("node {node}: payment {id} was paid back, the settlement was accepted, and it is still due")
+                        format!(
+                            "node {node}: the refund of payment {id} is still due after its payout and an accepted settlement"
+                        )
                     }),
                 },
             }
         }
     }
-    finding.doubt(untold, "pay-outs are not settled in the ledger, and no settlement of them was accepted");
+    finding.doubt(untold, "payouts are not settled in the ledger, and no settlement of them was accepted");
 }
 
 fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
@@ -150,16 +169,18 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                 continue;
             }
             if case.evidence.history_is_cut {
-                finding.unsure("settled refunds have no pay-out in the books, which lack a part");
+                finding.unsure("settled refunds have no payout in the provider's records, which are incomplete");
                 continue;
             }
             let id = &name.payment_id;
-            finding.violated(&[], index, || format!("node {node}: the refund of payment {id} is settled, and nobody paid it"));
+            finding
+                .violated(&[], index, || format!("node {node}: the refund of payment {id} is settled, but was never paid out"));
         }
     }
 }
 
-/// What the provider counts as delivered, the call of that delivery was told: otherwise the tool's two records disagree.
+/// The provider's record of each delivery must match the response to that call. Otherwise the
+/// tool's two records disagree.
 fn notices_are_calls(case: &Case, finding: &mut Finding) {
     let by_id: Map<u64, &Op> = case.lot.ops.iter().map(|op| (op.id(), op)).collect();
     for event in &case.lot.provider {
@@ -167,13 +188,13 @@ fn notices_are_calls(case: &Case, finding: &mut Finding) {
         finding.checked += 1;
         if by_id.get(&op.0).is_none_or(|call| accepted_at(call).is_some() != accepted && !accepted_late(call, accepted)) {
             let id = &event.payment.payment_id;
-            finding
-                .unsure(format!("the books say accepted: {accepted} of notice {id}, op {} does not: the tool's mistake", op.0));
+            let record = format!("the provider's record of notification {id} (accepted: {accepted})");
+            finding.unsure(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
         }
     }
 }
 
-/// At which log index.
+/// The log index at which the call was accepted.
 fn accepted_at(op: &Op) -> Option<u64> {
     match &op.known()?.outcome {
         Outcome::Written(written) => Some(written.receipt.place.log_index),
@@ -181,14 +202,15 @@ fn accepted_at(op: &Op) -> Option<u64> {
     }
 }
 
-/// The notice of that charge. (Another amount under its name must be refused.)
+/// Whether `op` is this charge's notification and was refused. A different order or amount under
+/// the same id is rightly refused.
 fn is_refused(op: &Op, charge: &ProviderEvent) -> bool {
     let Request::RecordPayment { order, amount_idr, .. } = op.invoke.request else { return false };
     let is_refusal = matches!(op.known().map(|answer| &answer.outcome), Some(Outcome::Refused { .. }));
     is_refusal && (order, amount_idr) == (charge.order, charge.amount_idr)
 }
 
-/// Given up, noted as not accepted, and answered with success after that.
+/// Whether the call was given up and recorded as not accepted, and then got a late success.
 fn accepted_late(op: &Op, accepted: bool) -> bool {
     !accepted && op.known().is_some_and(|answer| answer.is_late)
 }

@@ -1,6 +1,6 @@
-//! V2, V3: each serial has one order, at most one document, and an origin.
+//! V2 and V3: each serial has one order, at most one document, and a legitimate origin.
 //!
-//! A *sighting* is any moment at which a serial was shown with an order: replies, late ones too, reads and scans.
+//! Both checks work on the [`Sighting`]s of a shard.
 
 use smallvec::SmallVec;
 
@@ -15,7 +15,7 @@ use crate::util::hash::{Map, Set};
 #[doc(hidden)]
 pub use crate::checks::case::Sighting;
 
-/// A range that an order was shown with, by whomever first.
+/// A range of serials that was observed with an order, and the first op that observed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Claim {
     series: SeriesCode,
@@ -25,7 +25,7 @@ pub struct Claim {
     op: u64,
 }
 
-/// Of the lot's orders; what lies within another claim of its order is left out.
+/// The claims of the shard's orders. A range within another claim of the same order is omitted.
 #[must_use]
 pub fn claims(case: &Case) -> Vec<Claim> {
     claims_of(&case.sightings)
@@ -41,7 +41,7 @@ fn claims_of(sightings: &[Sighting]) -> Vec<Claim> {
             order: sighting.order,
             op: sighting.op,
         };
-        // (They stand in the order of their first numbers.)
+        // Sightings are sorted by their first number.
         let is_within = |there: &Claim| (there.series, there.order) == (claim.series, claim.order) && claim.end <= there.end;
         if !claims.last().is_some_and(is_within) {
             claims.push(claim);
@@ -54,12 +54,12 @@ fn finding() -> Finding {
     Finding::of(Invariant::UniqueSerials)
 }
 
-/// Of all orders.
+/// Checks the claims of all shards against each other.
 #[must_use]
 pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
     let mut finding = finding();
     claims.sort_unstable();
-    // The claim that reaches furthest so far: a later one that begins before its end shares numbers with it.
+    // The claim with the highest end so far. A later claim that starts before that end overlaps it.
     let mut furthest: Option<Claim> = None;
     for claim in claims {
         match &mut furthest {
@@ -68,7 +68,7 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
                     finding.violated(&named([other.op, claim.op]), None, || {
                         let (one, two) = (order_text(other.order), order_text(claim.order));
                         let (series, number) = (series_text(claim.series), claim.first);
-                        format!("serial {series}/{number} was shown for order {one} and for order {two}")
+                        format!("serial {series}/{number} was reported both for order {one} and for order {two}")
                     });
                 }
                 if claim.end > other.end {
@@ -85,7 +85,7 @@ fn named(ops: [u64; 2]) -> Vec<u64> {
     ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
-/// Of the lot: always the same ones.
+/// Checks that each order of the shard always has the same serials, and each stamp one document.
 #[must_use]
 pub fn an_order_has_its_serials(case: &Case) -> Finding {
     let mut finding = finding();
@@ -99,7 +99,10 @@ pub fn an_order_has_its_serials(case: &Case) -> Finding {
         if (first.series, first.first, first.quantity) != (sighting.series, sighting.first, sighting.quantity) {
             finding.violated(&named([first.op, sighting.op]), None, || {
                 let order = order_text(sighting.order);
-                format!("order {order} was shown with serials from {} and with serials from {}", first.first, sighting.first)
+                format!(
+                    "order {order} was reported both with serials from {} and with serials from {}",
+                    first.first, sighting.first
+                )
             });
         }
     }
@@ -107,7 +110,7 @@ pub fn an_order_has_its_serials(case: &Case) -> Finding {
     finding.unsure_if_empty("no serial was ever seen")
 }
 
-/// A stamp on a document, as somebody saw it.
+/// One observation of a stamp on a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Binding {
     stamp: (SeriesCode, u64),
@@ -145,7 +148,7 @@ fn bindings(case: &Case) -> Vec<Binding> {
     found
 }
 
-/// A stamp is on one document for ever, and a document of an order has one stamp.
+/// A stamp stays on one document, and a document has one stamp per order.
 fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
     let mut by_stamp: Map<(SeriesCode, u64), Binding> = Map::default();
     let mut by_document: Map<(OrderId, Digest), Binding> = Map::default();
@@ -155,14 +158,14 @@ fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
         let (series, number) = (series_text(binding.stamp.0), binding.stamp.1);
         if first.document != binding.document {
             finding.violated(&named([first.op, binding.op]), None, || {
-                format!("serial {series}/{number} was shown on two documents")
+                format!("serial {series}/{number} was reported on two documents")
             });
         }
         let first = *by_document.entry((binding.order, binding.document)).or_insert(binding);
         if first.stamp != binding.stamp {
             finding.violated(&named([first.op, binding.op]), None, || {
                 let order = order_text(binding.order);
-                format!("a document of order {order} was shown with serial {} and with {number}", first.stamp.1)
+                format!("a document of order {order} was reported both with serial {} and with {number}", first.stamp.1)
             });
         }
     }
@@ -183,13 +186,13 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
             || format!("serial {}/{} of order {}", series_text(sighting.series), sighting.first, order_text(sighting.order));
         match known.phantom(&sighting) {
             None => {}
-            // What the scan holds may have been asked for in the part of the history that is not there.
+            // The request may be in the missing part of the history.
             Some(Phantom::Unasked(_)) if lacks_calls => unasked += 1,
             Some(Phantom::Unasked(why) | Phantom::Outside(why)) => {
                 finding.violated(&sighting.ops(), None, || format!("{}: {why}", name()));
             }
         }
-        // A call that is missing may have taken the room of the others of its batch.
+        // A call that is missing from the history may have used up its batch's budget of codes.
         let may_lack_codes = || evidence.lacks_calls || beyond_the_codes.contains(&sighting.op);
         let Some(codes) = sighting.codes.filter(|codes| codes.0 > 0 || !may_lack_codes()) else { continue };
         let range = (sighting.series, sighting.first, sighting.quantity);
@@ -198,22 +201,23 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
             _ => folded.insert((range, case.codes.fold(range.0, range.1, range.2))).1,
         };
         if codes != (expected.count, expected.fold) {
-            finding.violated(&sighting.ops(), None, || format!("{}: the printed codes are not those of its numbers", name()));
+            finding
+                .violated(&sighting.ops(), None, || format!("{}: the printed codes do not match the serial numbers", name()));
         }
     }
-    finding.doubt(unasked, "serials may belong to calls that the history lacks");
+    finding.doubt(unasked, "serials may belong to calls that are missing from the history");
     stamped_codes(case, &mut finding);
     verdicts_on_codes(case, &mut finding);
     finding.unsure_if_empty("no serial was ever seen")
 }
 
-/// The lot's, as sightings name them.
+/// The ids of the shard's calls whose batch had exceeded its budget of printed codes.
 fn beyond_the_codes(case: &Case) -> Set<u64> {
     let beyond = case.lot.ops.iter().filter(|op| case.evidence.beyond_the_codes.contains(&op.nth));
     beyond.map(Op::id).collect()
 }
 
-/// A stamp that goes on a document comes with its printed code.
+/// The response to a stamp request must carry the serial's printed code.
 fn stamped_codes(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
@@ -223,14 +227,14 @@ fn stamped_codes(case: &Case, finding: &mut Finding) {
             if case.codes.code(*series, *number) != **code {
                 let index = Some(written.receipt.place.log_index);
                 finding.violated(&[op.id()], index, || {
-                    format!("the printed code {code} is not that of serial {}/{number}", series_text(*series))
+                    format!("the printed code {code} does not match serial {}/{number}", series_text(*series))
                 });
             }
         }
     }
 }
 
-/// Genuine codes must not be called forged, nor forged ones issued.
+/// Verification must not report a genuine code as forged, nor a forged one as anything else.
 fn verdicts_on_codes(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         let Request::VerifySerial { code, .. } = &op.invoke.request else { continue };
@@ -240,23 +244,24 @@ fn verdicts_on_codes(case: &Case, finding: &mut Finding) {
             let genuine = case.codes.read(code).is_some();
             let called_forged = matches!(read.answer, ReadAnswer::SerialForged);
             if genuine == called_forged {
-                let what = if genuine { "genuine, and called forged" } else { "forged, and not called so" };
+                let what =
+                    if genuine { "genuine, but was reported as forged" } else { "forged, but was not reported as forged" };
                 finding.violated(&[op.id()], read.read_index, || format!("code {code} is {what}"));
             }
         }
     }
 }
 
-/// Why a serial cannot be.
+/// The reason why a serial should not exist.
 enum Phantom {
     /// No call asked for it.
     Unasked(&'static str),
     Outside(&'static str),
 }
 
-/// What the tool itself asked for.
+/// The orders and series that the tool requested.
 struct Known<'a> {
-    /// With the quantities that each was placed with.
+    /// The quantities that were requested for each order.
     orders: Map<OrderId, SmallVec<[u32; 2]>>,
     series: &'a Map<SeriesCode, (u64, u64)>,
 }
@@ -274,14 +279,14 @@ impl<'a> Known<'a> {
 
     fn phantom(&self, sighting: &Sighting) -> Option<Phantom> {
         let unasked = |why| Some(Phantom::Unasked(why));
-        let Some(quantities) = self.orders.get(&sighting.order) else { return unasked("nobody placed this order") };
-        let Some((first, capacity)) = self.series.get(&sighting.series) else { return unasked("nobody opened this series") };
+        let Some(quantities) = self.orders.get(&sighting.order) else { return unasked("no client placed this order") };
+        let Some((first, capacity)) = self.series.get(&sighting.series) else { return unasked("no client opened this series") };
         // The end is exclusive on both sides: the last number may be the series' last.
         if sighting.first < *first || sighting.end() > first.saturating_add(*capacity) {
             return Some(Phantom::Outside("it lies outside its series"));
         }
         let is_asked = sighting.single || quantities.contains(&sighting.quantity);
-        if is_asked { None } else { unasked("the order asked for another quantity") }
+        if is_asked { None } else { unasked("the order requested a different quantity") }
     }
 }
 
@@ -298,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn claims_of_two_orders_share_no_number() {
+    fn claims_of_two_orders_never_overlap() {
         let other_series = Claim { series: *b"B24", ..claim((2, 5), 2, 2) };
         let rows: [(Vec<Claim>, &[&[u64]]); 9] = [
             (vec![claim((0, 3), 1, 1), claim((3, 6), 2, 2)], &[]),
@@ -320,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn of_an_order_a_claim_within_another_is_left_out() {
+    fn nested_claim_of_the_same_order_is_omitted() {
         let sighting = |first, quantity, order: u8| Sighting { quantity, ..Sighting::of_one(*b"A24", first, [order; 16], 1) };
         let claims = claims_of(&[sighting(0, 3, 1), sighting(1, 1, 1), sighting(1, 1, 2), sighting(2, 2, 1)]);
         assert_eq!(claims, [claim((0, 3), 1, 1), claim((1, 2), 2, 1), claim((2, 4), 1, 1)]);
@@ -330,7 +335,7 @@ mod tests {
         SerialCodes::new(KEY).fold(SERIES, FIRST_NUMBER, QUANTITY)
     }
 
-    /// Call 7, which is answered with the first three serials.
+    /// Call 7, whose response has the first three serials.
     fn issue(codes: CodesSeen) -> Op {
         let serials = Some(SerialsSeen { codes, ..fixtures::serials() });
         let answer = WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials };
@@ -347,26 +352,26 @@ mod tests {
         evidence
     }
 
-    /// What is broken, and unsure.
+    /// Counts violations and inconclusive reasons.
     fn phantoms(evidence: &Evidence, ops: Vec<Op>) -> (u64, usize) {
         let finding = fixtures::judged(evidence, &fixtures::lot(ops), no_phantom_serial);
         (finding.violations, finding.inconclusive.len())
     }
 
     #[test]
-    fn an_order_claims_the_serials_that_it_was_shown_with() {
+    fn order_claims_its_observed_serials() {
         let claimed = fixtures::of_case(&opened(3), &fixtures::lot(vec![issue(genuine())]), claims);
         assert_eq!(claimed, [claim((FIRST_NUMBER, FIRST_NUMBER + 3), 1, 7)]);
     }
 
     #[test]
-    fn the_last_serial_of_a_series_is_no_phantom_and_the_next_is_one() {
+    fn serial_beyond_the_series_is_a_phantom() {
         assert_eq!(phantoms(&opened(3), placed_and_issued(genuine())), (0, 0));
         assert_eq!(phantoms(&opened(2), placed_and_issued(genuine())), (1, 0));
     }
 
     #[test]
-    fn a_serial_that_nobody_asked_for_is_a_phantom_only_in_a_whole_history() {
+    fn unrequested_serial_is_a_phantom_only_in_a_complete_history() {
         for (history_is_cut, lacks_calls, expected) in [(false, false, (1, 0)), (true, false, (0, 1)), (false, true, (0, 1))] {
             let evidence = Evidence { history_is_cut, lacks_calls, ..opened(3) };
             assert_eq!(phantoms(&evidence, vec![issue(genuine())]), expected);
@@ -374,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn codes_may_be_missing_where_a_batch_may_have_had_no_room_and_are_never_wrong() {
+    fn codes_may_be_omitted_beyond_the_batch_budget_but_never_wrong() {
         let (none, wrong) = (CodesSeen::default(), CodesSeen { fold: !genuine().fold, ..genuine() });
         assert_eq!(phantoms(&opened(3), placed_and_issued(none)), (1, 0));
         let mut no_room = opened(3);

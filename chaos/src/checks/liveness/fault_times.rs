@@ -1,13 +1,16 @@
-//! How long each fault was felt, from the moment at which it had hit all its targets:
+//! Detection and recovery times of each fault, measured from when it had hit all its targets:
 //!
-//! - *detected*: a caller or the cluster noticed. The first call that ended *unknown* or *not done*, or the first sign of a new
-//!   leader, whichever came first. (Clients that give up by themselves are taken for callers that noticed.)
-//! - *new leader*: the first status of a leader, or answer to a write, of a term above the one in which the fault fired.
-//! - *writes*: the first acknowledgement of a write that was sent after the fault, once a majority was healthy.
-//! - *recovered*: from here, or from the first write if that came later, a second of such writes is as quick as V14 demands.
+//! - *detected*: the first call that ended *unknown* or *not done*, or the first sign of a new
+//!   leader, whichever came first. A client that gives up by itself counts as having noticed.
+//! - *new leader*: the first leader status or write response with a higher term than the one in
+//!   which the fault fired.
+//! - *writes*: the first acknowledgement, once a majority was healthy, of a write that was sent
+//!   after the fault.
+//! - *recovered*: the start of the first second in which such writes are as fast as V14 requires,
+//!   or the first write if that came later.
 //!
-//! The next fault ends the look: what had not happened before it stays unknown, and is no figure. V14 judges
-//! ([`super::recovery`]); these are for people.
+//! The next fault ends the measurement, and whatever has not happened by then has no value. These
+//! times are only reported. V14 enforces the bounds, in [`super::recovery`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,21 +24,22 @@ use crate::history::{FaultStage, NodeRole, Text};
 use crate::util::stats::MS;
 use crate::util::stats::{Spread, ms};
 
-/// The look for a quick second moves on by so much: how exact *recovered* is.
+/// The step of the search for a fast second, and thus the resolution of *recovered*.
 const STEP_NS: u64 = 100 * MS;
 
-/// One fault of the plan. Moments are milliseconds since the start of the run, the times `after` it since `injected_ms`.
+/// The times of one planned fault, in milliseconds. Fields with `after` count from `injected_ms`,
+/// the others from the start of the run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct FaultTimes {
     pub fault: u32,
     pub kind: String,
-    /// Those that it hit; those that it was meant for if it hit none.
+    /// The nodes that it hit or, if it hit none, its intended targets.
     pub nodes: Vec<u16>,
-    /// When the fault fired: that of the first node, or the leader if that was among them.
+    /// The role of the first target when the fault fired, or leader if any target was the leader.
     pub role: String,
     /// When the last of its targets was hit. `None`: it found no target.
     pub injected_ms: Option<f64>,
-    /// `None`: it was not seen to hurt, it did not land.
+    /// `None` if the fault was not seen to take effect.
     pub effective_ms: Option<f64>,
     pub healed_ms: Option<f64>,
     pub detected_after_ms: Option<f64>,
@@ -44,7 +48,7 @@ pub struct FaultTimes {
     pub recovered_after_ms: Option<f64>,
 }
 
-/// The faults of one kind together.
+/// The times of all faults of one kind.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct KindTimes {
     pub kind: String,
@@ -56,7 +60,7 @@ pub struct KindTimes {
     pub recovered_ms: Option<Spread>,
 }
 
-/// What the history says of one fault, its targets taken together.
+/// The history's events for one fault, combined over its targets.
 #[derive(Default)]
 struct Steps {
     kind: Text,
@@ -69,7 +73,8 @@ struct Steps {
     healed_ns: Option<u64>,
 }
 
-/// In the order of their numbers. `writes`: in the order in which they were acknowledged.
+/// Returns the times of each fault, ordered by its number. `writes` must be in acknowledgement
+/// order.
 #[must_use]
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
@@ -123,15 +128,15 @@ fn steps(evidence: &Evidence) -> BTreeMap<u32, Steps> {
     faults
 }
 
-/// What callers and the cluster showed, each in the order of time.
+/// The observations of clients and nodes, each sorted by time.
 struct Felt<'a> {
     evidence: &'a Evidence,
-    /// Ends of calls that were not answered.
+    /// End times of calls that were unknown or not done.
     broken_ns: Vec<u64>,
-    /// When a term was seen to have a leader.
+    /// Times at which a term was seen to have a leader, with that term.
     led: Vec<(u64, u64)>,
     writes: &'a [Acknowledged],
-    /// What V14 counts as quick. `None`: there is no baseline.
+    /// The latency that V14 counts as normal. `None` if there is no baseline.
     quick_ns: Option<u64>,
 }
 
@@ -171,7 +176,7 @@ impl<'a> Felt<'a> {
         self.writes[at..].iter().find(|write| write.invoked_ns >= fired_ns).map(|write| write.returned_ns)
     }
 
-    /// `None` also if the rate is too low to say.
+    /// The start of the first fast second. `None` if there is none, or the rate is too low to tell.
     fn quick_from(&self, fired_ns: u64, healthy_ns: u64, until_ns: u64) -> Option<u64> {
         let quick_ns = self.quick_ns?;
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));
@@ -186,7 +191,7 @@ impl<'a> Felt<'a> {
     }
 }
 
-/// In the order of the kinds' names.
+/// Summarises the times by kind of fault, sorted by name.
 #[must_use]
 pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
     let mut kinds: BTreeMap<&str, Vec<&FaultTimes>> = BTreeMap::new();
@@ -194,7 +199,7 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
         kinds.entry(&fault.kind).or_default().push(fault);
     }
     let of = |(kind, faults): (&str, Vec<&FaultTimes>)| {
-        let spread = |figure: fn(&FaultTimes) -> Option<f64>| Spread::of(faults.iter().copied().filter_map(figure));
+        let spread = |time: fn(&FaultTimes) -> Option<f64>| Spread::of(faults.iter().copied().filter_map(time));
         KindTimes {
             kind: kind.to_owned(),
             planned: faults.len() as u64,
@@ -219,7 +224,7 @@ mod tests {
         StatusSample, WriteAnswer, Written,
     };
 
-    /// A write that was sent at one moment and answered at another, milliseconds.
+    /// A write with its send and response times in milliseconds.
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> Moment {
         let (at_ns, request) = (sent_ms * MS, Request::CancelOrder { order: [0; 16] });
         let purpose = Purpose::Traffic;
@@ -240,7 +245,8 @@ mod tests {
         FaultEvent { at_ns: at_ms * MS, fault, stage, kind: "kill-leader".into(), node: 1, role: NodeRole::Leader, term: 1 }
     }
 
-    /// Killed at one second; nothing is acknowledged until a leader of term 2 answers at 1.4 s, slowly until 2 s.
+    /// The leader is killed at 1 s. Nothing is acknowledged until a leader of term 2 responds at
+    /// 1.4 s, and responses are slow until 2 s.
     fn a_kill() -> Evidence {
         let before = (0..100).map(|nth| write(nth * 10, nth * 10 + 5, done(1)));
         let broken = write(1_010, 1_030, Outcome::Unknown { why: "deadline".into() });
@@ -248,7 +254,7 @@ mod tests {
         let after = (0..200).map(|nth| write(2_000 + nth * 10, 2_005 + nth * 10, done(2)));
         let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
         let leads = StatusSample { at_ns: 1_300 * MS, node: 2, role: NodeRole::Leader, term: 2, ..StatusSample::default() };
-        // It wants to lead, and does not.
+        // A candidate is not a leader.
         let wants = StatusSample { at_ns: 1_200 * MS, node: 3, role: NodeRole::Candidate, term: 2, ..StatusSample::default() };
         let facts =
             RunFacts { nodes: vec![1, 2, 3], bounds: Bounds { p99_floor_ms: 20, ..Bounds::default() }, ..RunFacts::default() };
@@ -268,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kill_is_detected_led_and_recovered_from_at_these_moments() {
+    fn leader_kill_has_detection_election_and_recovery_times() {
         let felt = times(&a_kill());
         let expected = FaultTimes {
             fault: 1,
@@ -281,14 +287,14 @@ mod tests {
             detected_after_ms: Some(30.0),
             new_leader_after_ms: Some(300.0),
             writes_after_ms: Some(400.0),
-            // The last slow answer came at 1.98 s; the look moves on by tenths of a second.
+            // The last slow response came at 1.98 s, and the search moves in steps of 0.1 s.
             recovered_after_ms: Some(1_000.0),
         };
         assert_eq!(felt, [expected]);
     }
 
     #[test]
-    fn the_next_fault_ends_the_look() {
+    fn next_fault_ends_the_measurement() {
         let mut evidence = a_kill();
         evidence.faults.extend([event(2, FaultStage::Injected, 1_350), event(2, FaultStage::Effective, 1_351)]);
         let first = &times(&evidence)[0];
@@ -296,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_did_not_land_has_its_moments_and_no_times() {
+    fn ineffective_fault_has_no_recovery_times() {
         let mut evidence = a_kill();
         evidence.faults.retain(|event| event.stage != FaultStage::Effective);
         evidence.faults.push(FaultEvent { node: 0, ..event(2, FaultStage::Planned, 4_000) });
@@ -308,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_of_a_kind_are_told_together() {
+    fn faults_are_summarised_by_kind() {
         let of = |kind: &str, detected: f64| FaultTimes {
             kind: kind.into(),
             effective_ms: Some(1.0),
@@ -321,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_has_the_role_of_its_first_target_or_the_leaders_if_that_was_hit() {
+    fn role_is_that_of_the_first_target_or_leader() {
         let role = |steps: &[(FaultStage, NodeRole)]| {
             let events = steps.iter().map(|(stage, role)| FaultEvent { role: *role, ..event(1, *stage, 1_000) });
             times(&Evidence { faults: events.collect(), ..Evidence::default() })[0].role.clone()
@@ -334,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_seen_as_the_fault_fired_counts_and_what_is_seen_as_the_next_fires_does_not() {
+    fn measurement_includes_its_start_and_excludes_the_next_fault() {
         let mut evidence = a_kill();
         evidence.moments.push(write(990, 1_000, Outcome::Unknown { why: "deadline".into() }));
         assert_eq!(times(&evidence)[0].detected_after_ms, Some(0.0));
@@ -350,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_write_is_one_that_a_healthy_majority_answered() {
+    fn first_write_counts_once_a_majority_is_healthy() {
         let first = |ended_ms: u64| {
             let mut evidence = a_kill();
             // Node 3 is ready 200 ms after the kill.

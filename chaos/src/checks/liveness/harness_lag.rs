@@ -1,4 +1,4 @@
-//! When the tool or the machine under it was late: what was slow then need not be the system.
+//! Detection of delays in the tool or its machine, which excuse a missed objective.
 
 use std::ops::Range;
 
@@ -7,20 +7,21 @@ use crate::history::Purpose;
 use crate::limits;
 use crate::util::stats::MS;
 
-/// Why what was seen in `window` may be the tool's doing, or the machine's.
+/// The reason, if any, why slowness in `window` may be due to the tool or the machine.
 pub(crate) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {
     if !evidence.moments.iter().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {
-        return Some("no write was sent in that time".into());
+        return Some("no write was sent in that period".into());
     }
     if let Some(lag_ms) = send_lags_ms(evidence, &window).max().filter(|lag_ms| is_late(*lag_ms)) {
-        return Some(format!("the tool itself sent up to {lag_ms} ms too late"));
+        return Some(format!("the tool itself sent calls up to {lag_ms} ms late"));
     }
     let sync_ms = slow_syncs(evidence, &window).map(|sync| length_ms(&sync)).max()?;
     Some(format!("the machine's own disk took {sync_ms} ms to sync {} bytes", limits::MACHINE_SYNC_BYTES))
 }
 
-/// The share of `window`, from 0 to 1, in which neither was late: a rate over a long time is excused by no more than the rest. Of the
-/// tool it is that of its calls, for a few that were late beside many that were not have taken nothing away.
+/// The share of `window`, from 0 to 1, in which neither the tool nor the machine was late. Only the
+/// remainder can excuse a low rate over a long period. The tool's part is measured as a share of
+/// its calls, because a few late calls among many cost no throughput.
 pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
     let sent = send_lags_ms(evidence, window).count();
     let in_time = send_lags_ms(evidence, window).filter(|lag_ms| !is_late(*lag_ms)).count();
@@ -29,9 +30,10 @@ pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
     (in_time as f64 / sent.max(1) as f64 - stalled_ms as f64 / length_ms(window).max(1) as f64).max(0.0)
 }
 
-/// From when a call was due until it left. Of calls that go out one by one the first send waits for nothing but the tool; what goes
-/// through a stream waits for that, and a repetition for what was before it. (To wait for a place on a connection is no excuse: the
-/// places are taken by calls that the node has not answered.)
+/// The delay between when each call was due and when it was sent. Only first attempts of single
+/// calls count, because they wait for nothing but the tool. A batched call also waits for its
+/// stream, and a retry for the previous attempt. Waiting for a slot on a connection is no excuse,
+/// because the slots are held by calls that the node has not answered.
 fn send_lags_ms(evidence: &Evidence, window: &Range<u64>) -> impl Iterator<Item = u64> {
     let firsts = evidence.moments.iter().filter(|call| call.purpose == Purpose::Traffic && !call.in_batch);
     let in_window = firsts.filter(|call| call.invoked_ns >= window.start && call.intended_ns < window.end);

@@ -1,5 +1,8 @@
-//! Of V14: while no disk has room, new orders are refused by name, and money is taken. Nothing need be written then, so no other bound
-//! would notice a system that keeps both waiting.
+//! Part of V14: while every disk is low, new orders are rejected with `DISK_LOW` and payments are
+//! accepted.
+//!
+//! The other bounds require no writes during that time, so they would not notice a system that
+//! keeps both waiting.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,11 +18,11 @@ use crate::scenario::FaultKind;
 pub(crate) fn are_answered(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for window in windows.iter().filter(|window| *window.kind == *FaultKind::LowDiskAll.name()) {
         let Some(during) = without_room_anywhere(evidence, window.fault) else { continue };
-        // A new leader takes orders until it has heard of the others' disks.
+        // A new leader accepts orders until it has learnt the state of the other disks.
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
         if terms.len() > 1 || windows.iter().any(|other| other.overlaps(window)) {
-            finding.unsure(format!("fault {}: an election or another fault came between", window.fault));
+            finding.unsure(format!("fault {}: an election or another fault interfered", window.fault));
             continue;
         }
         for asked in [Asked::NewOrder, Asked::Payment] {
@@ -28,7 +31,7 @@ pub(crate) fn are_answered(evidence: &Evidence, windows: &[Window], finding: &mu
     }
 }
 
-/// From when every node had noticed, until the first had room again.
+/// The period from when every node had noticed its low disk until the first had space again.
 fn without_room_anywhere(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
     let times = |stage| {
         evidence.faults.iter().filter(move |event| (event.fault, event.stage) == (fault, stage)).map(|event| event.at_ns)
@@ -36,8 +39,9 @@ fn without_room_anywhere(evidence: &Evidence, fault: u32) -> Option<Range<u64>> 
     Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
 }
 
-/// Behind each call that leaves time for it, one of its kind has the right answer within `bounds.first_success`. What is sent twice on
-/// purpose shows nothing, nor does an order in a batch: that gets in beside money.
+/// For each call that is sent early enough, some call of its kind gets the correct response within
+/// `bounds.first_success`. Deliberate duplicates prove nothing, nor does a batched order, which may
+/// be admitted together with a payment.
 fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: Asked, finding: &mut Finding) {
     let (bound_ms, is_order) = (evidence.facts.bounds.first_success_ms, asked == Asked::NewOrder);
     let counts = |call: &&Moment| {
@@ -46,7 +50,7 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
     let sent = || evidence.moments.iter().filter(|call| during.contains(&call.invoked_ns)).filter(counts);
     let is_right = |call: &&Moment| if is_order { call.known == Known::DiskLow } else { call.is_written() };
     let right_ns: BTreeSet<u64> = sent().filter(is_right).map(|call| call.known_ns).collect();
-    let what = if is_order { "new order was refused for want of room" } else { "payment was taken" };
+    let what = if is_order { "new order was rejected with DISK_LOW" } else { "payment was accepted" };
     let mut has_shown = right_ns.range(during.clone()).next().is_some();
     let mut was_slow = false;
     for call in sent() {
@@ -57,15 +61,18 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
         has_shown = true;
         finding.checked += 1;
         if is_order && call.known == Known::Executed {
-            finding
-                .violated(&[call.op.into()], None, || format!("fault {fault}: a new order was taken while no disk had room"));
+            finding.violated(&[call.op.into()], None, || {
+                format!("fault {fault}: a new order was accepted while every disk was low")
+            });
         } else if right_ns.range(within.start..=within.end).next().is_none() {
             let why = format!("fault {fault}: no {what} for {bound_ms} ms");
-            // Later calls are still checked: an order that is taken must not hide behind a slow answer.
+            // Later calls are still checked: an accepted order must not hide behind a slow
+            // response.
             if std::mem::replace(&mut was_slow, true) {
                 continue;
             }
-            // A right answer that is late misses an objective. No right answer at all is a wrong result.
+            // A late correct response misses an objective. No correct response at all violates
+            // safety.
             match (right_ns.is_empty(), tool_was_late(evidence, within)) {
                 (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
                 (true, Some(excuse)) => finding.unsure(format!("{why}; but {excuse}")),
@@ -74,7 +81,7 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
         }
     }
     if !has_shown {
-        finding.unsure(format!("fault {fault}: no {what}, and none was sent early enough to say that it had to be"));
+        finding.unsure(format!("fault {fault}: no {what}, but none was sent early enough to require it"));
     }
 }
 
@@ -119,13 +126,13 @@ mod tests {
         [(Injected, 0), (Effective, 900), (Effective, 1_000), (Healed, 4_000), (Healed, 4_100)].map(event).to_vec()
     }
 
-    /// No disk has room from the first second to the fourth; the bound is two.
+    /// Every disk is low from 1 s to 4 s. The bound is 2 s.
     fn low(moments: &[Moment]) -> Evidence {
         let facts = RunFacts { bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() }, ..RunFacts::default() };
         Evidence { moments: moments.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
     }
 
-    /// Looked at, broken, unsure.
+    /// Counts checks, violations and inconclusive reasons.
     fn judged(evidence: &Evidence) -> (u64, u64, usize) {
         let mut finding = Finding::new("V14", "");
         are_answered(evidence, &windows(evidence), &mut finding);
@@ -133,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn new_orders_are_refused_by_name_and_in_time() {
+    fn new_orders_get_disk_low_in_time() {
         let with = |order| judged(&low(&[order, payment([1_000, 1_010])]));
         assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
         assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
@@ -155,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn no_single_order_is_taken_beside_those_that_are_refused() {
+    fn no_single_order_is_accepted() {
         let with = |in_batch| {
             judged(&low(&[refused(), Moment { known: Known::Executed, in_batch, ..refused() }, payment([1_000, 1_010])]))
         };
@@ -163,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payment_is_taken_before_there_is_room_again() {
+    fn payment_is_accepted_while_disks_are_low() {
         let with = |payment| judged(&low(&[refused(), payment]));
         assert_eq!([with(payment([2_000, 4_000])), with(payment([2_000, 4_001]))], [(2, 0, 0), (2, 1, 0)]);
         assert_eq!(with(Moment { in_batch: true, ..payment([2_000, 2_010]) }), (2, 0, 0));
@@ -176,15 +183,15 @@ mod tests {
     }
 
     #[test]
-    fn neither_an_earlier_payment_nor_a_repeated_one_makes_up_for_one_that_is_turned_away() {
-        let turned_away = Moment { known: Known::NotInTime, ..payment([1_500, 1_900]) };
-        let beside = |other| judged(&low(&[refused(), turned_away, other])).1;
+    fn earlier_or_duplicate_payment_does_not_excuse_a_rejected_one() {
+        let rejected = Moment { known: Known::NotInTime, ..payment([1_500, 1_900]) };
+        let beside = |other| judged(&low(&[refused(), rejected, other])).1;
         let later = |purpose| beside(Moment { purpose, ..payment([2_500, 2_510]) });
         assert_eq!([beside(payment([1_000, 1_010])), later(Purpose::Duplicate), later(Purpose::Retry)], [1, 1, 0]);
     }
 
     #[test]
-    fn beside_an_election_or_another_fault_nothing_is_known() {
+    fn election_or_second_fault_is_inconclusive() {
         let sampled = |at_ms: u64| {
             let statuses = [(1_000, 1), (at_ms, 2)].map(|(at_ms, term)| StatusSample {
                 at_ns: at_ms * MS,
@@ -199,13 +206,13 @@ mod tests {
     }
 
     #[test]
-    fn where_some_disk_has_room_nobody_need_be_refused() {
+    fn one_low_disk_requires_no_rejections() {
         assert_eq!(judged(&Evidence { faults: fault(1, "low-disk-leader"), ..low(&[]) }), (0, 0, 0));
     }
 
     #[test]
-    fn v14_names_the_call_that_went_without_its_answer() {
+    fn violation_names_the_unanswered_call() {
         let shown = bounded_recovery(&low(&[refused(), payment([2_000, 4_001])]), &[]).shown;
-        assert_eq!((shown[0].text.as_str(), &shown[0].ops[..]), ("fault 1: no payment was taken for 2000 ms", &[2][..]));
+        assert_eq!((shown[0].text.as_str(), &shown[0].ops[..]), ("fault 1: no payment was accepted for 2000 ms", &[2][..]));
     }
 }

@@ -1,12 +1,15 @@
-//! V22: under more load than it can serve, the cluster goes on issuing about what it can, and money that was paid is not turned
-//! away where new orders are let in (G10; the second half is `shedding`'s).
+//! V22: under overload, the cluster keeps issuing at close to its capacity, and sheds new orders
+//! before payments. `shedding.rs` checks the order of shedding.
 //!
-//! Goodput is judged in scenarios that bring such a load: those with `bounds.goodput_share`. What was issued a second during the surge
-//! (the phase of the faults, behind the time in which the queues fill up) is held against the best that the same run showed in any
-//! stretch of its arrivals that is as long as the warm-up: a few seconds may be a queue that runs empty, between two flushes. Much of
-//! any such stretch is an overload already, so the peak is no less than what the cluster served before the arrivals, to buyers who
-//! waited for each other. A machine that slows the tool down, too, is not the cluster's doing: such a surge leaves the run inconclusive,
-//! if the time that was lost so can explain what is missing.
+//! Goodput is checked in scenarios with `bounds.goodput_share`. The issue rate during the surge
+//! (the fault phase, without the time in which queues fill) is compared with the run's peak. The
+//! peak is the best rate over any stretch of the arrivals that is as long as the warm-up; a few
+//! seconds could just be a queue that drains between two flushes. Much of any such stretch is
+//! already overloaded, so the peak is at least the closed-loop capacity that was measured before
+//! the arrivals.
+//!
+//! The cluster is not to blame for a machine that also slows the tool down. If the time lost that
+//! way can explain the shortfall, the run is inconclusive.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -22,19 +25,20 @@ use crate::limits;
 use crate::util::stats::MS;
 use crate::util::stats::tenths;
 
-/// Share of the surge that is not counted.
+/// The first of this many parts of the surge is not counted.
 const SETTLING_PARTS: u64 = 4;
-/// From so many times the peak on, the surge is one.
+/// A surge counts as overload if it offers at least this multiple of the peak.
 const OVERLOAD: f64 = 2.0;
 
-/// Of a run with a surge: what was issued, and what was offered. Orders a second.
+/// Issued and offered rates of a run with a surge, in orders per second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Goodput {
-    /// The most in any stretch of the run's arrivals that is as long as its warm-up, or before them.
+    /// The best rate in any stretch of the arrivals that is as long as the warm-up, or in the
+    /// capacity probe before them.
     pub peak_per_s: f64,
-    /// In the surge, behind its first quarter.
+    /// The rate in the surge, after its first quarter.
     pub surge_per_s: f64,
-    /// New orders that buyers wanted to place in that time.
+    /// The rate of new orders that were offered in that time.
     pub offered_per_s: f64,
 }
 
@@ -49,7 +53,7 @@ pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// `None`: the run has no surge, or not all of its phases.
+/// Returns `None` if the run has no surge or lacks one of its phases.
 #[must_use]
 pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     evidence.facts.bounds.goodput_share?;
@@ -73,25 +77,26 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
 
 fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
     let (Some(surge), Some(goodput)) = (surge(evidence), goodput(evidence)) else {
-        finding.unsure("the phases of the run are not known");
+        finding.unsure("the history does not record all phases of the run");
         return;
     };
     finding.checked += 1;
     let is_shed = |call: &&Moment| call.asked == Asked::NewOrder && call.known == Known::Shed;
     let has_shed = evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
     if !has_shed {
-        finding.unsure("no order was turned away: there was no overload");
+        finding.unsure("no order was shed, so there was no overload");
     }
     let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
     if surge_per_s < share * peak_per_s {
-        let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered, at the run's best {peak_per_s}");
+        let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered; the peak was {peak_per_s}");
         let counted = counted(&surge);
         let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
         finding.missed_unless(tool_was_late(evidence, counted).filter(|_| is_explained), &[], why);
     }
     if has_shed && offered_per_s < OVERLOAD * peak_per_s {
-        finding
-            .unmeasured(format!("{offered_per_s} orders/s were offered where {peak_per_s} were issued: that is no overload"));
+        finding.unmeasured(format!(
+            "{offered_per_s} orders/s were offered against a peak of {peak_per_s}, which is too little for an overload"
+        ));
     }
 }
 
@@ -99,26 +104,26 @@ fn surge(evidence: &Evidence) -> Option<Range<u64>> {
     Some(evidence.phase_start(Phase::Faults)?..evidence.phase_start(Phase::Heal)?)
 }
 
-/// Behind the time in which the load changed.
+/// The part of the surge after the load has settled.
 fn counted(surge: &Range<u64>) -> Range<u64> {
     surge.start + surge.end.saturating_sub(surge.start) / SETTLING_PARTS..surge.end
 }
 
-/// `times_ns` in their order.
+/// `times_ns` must be sorted.
 fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
     let count = times_ns.partition_point(|at| *at < within.end) - times_ns.partition_point(|at| *at < within.start);
     let length_ms = within.end.saturating_sub(within.start) / MS;
     if length_ms == 0 { 0.0 } else { count as f64 * 1_000.0 / length_ms as f64 }
 }
 
-/// While the tool found out what the cluster serves; 0 if it did not.
+/// The rate during the capacity probe, or 0 if there was none.
 fn pace(times_ns: &[u64], arrivals_ns: u64) -> f64 {
     let Some(first_ns) = times_ns.first() else { return 0.0 };
     let after = |time: Duration| (first_ns + time.as_secs() * 1_000 * MS).min(arrivals_ns);
     per_s(times_ns, &(after(limits::PACE_BEGINS)..after(limits::PACE_LASTS)))
 }
 
-/// In the best stretch of `length_ns` that is all within.
+/// The rate of the best stretch of `length_ns` that lies entirely in `within`.
 fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
     let starts = times_ns.iter().filter(|at| **at >= within.start && *at + length_ns <= within.end);
     starts.map(|start| per_s(times_ns, &(*start..start + length_ns))).fold(0.0, f64::max)
@@ -150,7 +155,8 @@ mod tests {
         }
     }
 
-    /// A warm-up of ten seconds and a surge of twenty, in each of which so many orders were issued in each second.
+    /// A ten-second warm-up and a twenty-second surge, with the given number of orders issued in
+    /// each second.
     fn run(issued_per_s: impl Fn(u64) -> u64) -> Evidence {
         let mut evidence = Evidence {
             phases: vec![(0, Phase::WarmUp), (10 * S, Phase::Faults), (30 * S, Phase::Heal)],
@@ -173,9 +179,10 @@ mod tests {
     }
 
     #[test]
-    fn what_the_surge_issues_is_held_against_the_best_that_the_run_showed() {
+    fn surge_rate_is_compared_with_the_peak() {
         assert_eq!(judged(&run(|_| 100)), (0, vec![]));
-        // Little is offered at first; then the cluster issues what it can, and does not keep that up.
+        // Little is offered at first. Then the cluster reaches its capacity, but does not sustain
+        // it.
         let falls_to = |rest| {
             run(|second| match second {
                 0..5 => 48,
@@ -189,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn who_slows_down_as_soon_as_the_load_climbs_is_held_to_what_it_served_before() {
+    fn peak_is_at_least_the_probed_capacity() {
         let mut evidence = run(|second| if (2..10).contains(&second) { 100 } else { 67 });
         evidence.phases = vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
         assert_eq!(goodput(&evidence), Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 }));
@@ -197,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_that_runs_empty_is_no_peak() {
+    fn draining_queue_is_not_a_peak() {
         let catches_up = |second| match second {
             2..6 => 80,
             6..10 => 120,
@@ -206,7 +213,8 @@ mod tests {
         assert_eq!(judged(&run(catches_up)), (0, vec![]));
     }
 
-    /// Violations, and whether it was excused, of a run that issues half of the 90 a second that are asked for in the 15 s that count.
+    /// Counts violations, and says whether the miss was excused, for a run that issues half of the
+    /// required 90 orders a second in the 15 s that count.
     fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
         let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
         alter(&mut evidence);
@@ -215,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tool_that_was_late_excuses_no_more_than_the_share_of_its_calls_that_were() {
+    fn late_tool_excuses_only_its_share_of_late_calls() {
         let late = |seconds: Range<u64>| {
             of_half(|evidence| {
                 let calls = evidence.moments.iter_mut().filter(|call| seconds.contains(&(call.intended_ns / S)));
@@ -227,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_syncs_of_the_machine_excuse_no_more_than_the_time_that_they_took_of_the_surge() {
+    fn slow_machine_syncs_excuse_only_their_duration() {
         let syncs = |times_ms: &[(u64, u64)]| {
             let sync = |(at_ms, took_ms): &(u64, u64)| MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS };
             of_half(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
@@ -237,19 +245,19 @@ mod tests {
     }
 
     #[test]
-    fn a_surge_in_which_nothing_was_turned_away_shows_nothing() {
+    fn surge_without_shedding_is_inconclusive() {
         let mut evidence = run(|_| 100);
         evidence.moments.retain(|call| call.known != Known::Shed);
-        assert_eq!(judged(&evidence), (0, vec!["no order was turned away: there was no overload".to_owned()]));
+        assert_eq!(judged(&evidence), (0, vec!["no order was shed, so there was no overload".to_owned()]));
     }
 
     #[test]
-    fn each_payment_is_looked_at_and_the_goodput_once() {
+    fn each_payment_and_the_goodput_count_as_checked() {
         assert_eq!(overload_is_shed_in_order(&run(|_| 100)).checked, 30 * 100 + 1);
     }
 
     #[test]
-    fn an_overload_offers_twice_the_peak_and_has_orders_turned_away() {
+    fn overload_needs_twice_the_peak_and_shed_orders() {
         let offered = |count: u64, known| {
             let mut evidence = run(|_| 100);
             evidence.moments.retain(|call| call.asked == Asked::Payment);
@@ -257,12 +265,15 @@ mod tests {
             judged(&evidence).1
         };
         assert!(offered(200, Known::Shed).is_empty());
-        assert_eq!(offered(199, Known::Shed), ["199 orders/s were offered where 100 were issued: that is no overload"]);
-        assert_eq!(offered(200, Known::Executed), ["no order was turned away: there was no overload"]);
+        assert_eq!(
+            offered(199, Known::Shed),
+            ["199 orders/s were offered against a peak of 100, which is too little for an overload"]
+        );
+        assert_eq!(offered(200, Known::Executed), ["no order was shed, so there was no overload"]);
     }
 
     #[test]
-    fn what_is_issued_after_the_surge_is_no_peak() {
+    fn issues_after_the_surge_are_not_a_peak() {
         let mut evidence = run(|_| 100);
         evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, Asked::Payment, Known::Issued)));
         assert_eq!(judged(&evidence), (0, vec![]));

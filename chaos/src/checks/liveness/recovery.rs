@@ -1,10 +1,13 @@
-//! V14: from the moment a majority is healthy, writes succeed within one bound and are as quick as before within another.
-//! Nor do they stop later for longer than the first (`pauses.rs`), and without room on any disk they are answered within it (`low_disks.rs`).
+//! V14: once a majority is healthy, writes succeed within one bound and are as fast as before
+//! within another.
 //!
-//! Those bounds are objectives. That a majority is healthy again, and that every node takes a write after the heal, is safety.
+//! The first bound also limits later stalls (`write_stalls.rs`) and the response time while every
+//! disk is low (`low_disks.rs`). These bounds are objectives. That a majority becomes healthy
+//! again, and that every node accepts a write after the heal, counts towards safety.
 //!
-//! A window that the next fault or the end of the arrivals cuts below a bound shows nothing of that bound and is not counted:
-//! a scenario in which no window can fail a bound is inconclusive. So is a window that fails one while the tool itself was late.
+//! A bound is not checked if the next fault or the end of the arrivals comes before it expires. A
+//! scenario in which no fault leaves time to miss a bound is inconclusive. So is a miss while the
+//! tool itself was late.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -39,7 +42,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             finding.unsure(format!("fault {}: a majority was never healthy again", window.fault));
             continue;
         };
-        // Below a bound, the next fault or the end of the arrivals excuses whatever is seen.
+        // A bound is checked only if it expires before the next fault and the end of the arrivals.
         let leaves = |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
         if leaves(bounds.first_success_ms) {
             recovering.push(healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding));
@@ -51,21 +54,21 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             latencies += 1;
             if !is_quick {
                 let (quick_ms, bound_ms) = (quick_ns / MS, bounds.p99_recovery_ms);
-                let why = format!("p99 was not back at {quick_ms} ms within {bound_ms} ms");
+                let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
                 late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
             }
         }
     }
     finding.checked += recovering.len() as u64 + latencies;
     if recovering.is_empty() && !windows.is_empty() {
-        finding.unmeasured("no fault left time enough to break bounds.first_success of the scenario");
+        finding.unmeasured("no fault left enough time to test the scenario's bounds.first_success");
     }
     if latencies == 0 && !windows.is_empty() {
-        finding.unmeasured("no fault left time enough, or writes enough, to break bounds.p99_back of the scenario");
+        finding.unmeasured("no fault left enough time or enough writes to test the scenario's bounds.p99_back");
     }
     for (fault, pause) in write_stalls::too_long(evidence, writes, &windows, recovering) {
         let (pause_ms, bound_ms) = ((pause.end - pause.start) / MS, bounds.first_success_ms);
-        let why = format!("beside a healthy majority no write succeeded for {pause_ms} ms, the bound is {bound_ms} ms");
+        let why = format!("no write succeeded for {pause_ms} ms although a majority was healthy; the bound is {bound_ms} ms");
         late(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
     }
     low_disks::are_answered(evidence, &windows, &mut finding);
@@ -73,16 +76,18 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     finding
 }
 
-/// When it was; `u64::MAX`: never.
+/// Checks the first successful write after a fault and returns its time, or `u64::MAX` if there was
+/// none.
 fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, healthy_ns: u64, finding: &mut Finding) -> u64 {
     let bound_ms = evidence.facts.bounds.first_success_ms;
-    // The acknowledgement must come after the majority was healthy; the call may be older and have waited.
+    // The acknowledgement must come after the majority was healthy. The call may be older and have
+    // waited.
     let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
     let first_ns = writes[at..].iter().find(|write| write.invoked_ns >= window.fired_ns).map(|write| write.returned_ns);
     let took_ns = first_ns.map_or(u64::MAX, |first_ns| first_ns - healthy_ns);
     if took_ns > bound_ms.saturating_mul(MS) {
         let took = first_ns.map_or("never".into(), |_| format!("after {} ms", took_ns / MS));
-        let why = format!("the first write succeeded {took}, the bound is {bound_ms} ms");
+        let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
         late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
     }
     first_ns.unwrap_or(u64::MAX)
@@ -92,12 +97,13 @@ pub(crate) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
     from_ns.saturating_add(bound_ms.saturating_mul(MS))
 }
 
-/// A bound was broken: by the system, if the tool itself was in time `during` it.
+/// Records a missed bound. It counts against the system only if the tool was on time `during` it.
 fn late(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
     finding.missed_unless(tool_was_late(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
-/// What counts as back at the baseline. `None`: there were no faults, or too few writes before them.
+/// The highest latency that counts as normal. `None` if there were no faults, or too few writes
+/// before them.
 pub(crate) fn quick_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
     baseline(evidence, writes).map(|baseline_ns| quick(baseline_ns, &evidence.facts.bounds))
 }
@@ -119,7 +125,8 @@ fn quick(baseline_ns: u64, bounds: &Bounds) -> u64 {
     ((baseline_ns as f64 * bounds.p99_factor) as u64).max(bounds.p99_floor_ms.saturating_mul(MS))
 }
 
-/// Whether the writes that were sent after the fault fired were quick again within the bound. `None`: the rate is too low to say.
+/// Whether writes sent after the fault were fast again within the bound. `None` if the rate is too
+/// low to tell.
 fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
     let seconds = (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
@@ -127,17 +134,19 @@ fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, heal
     at_best.or_else(|| was_in_demand(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false))
 }
 
-/// Buyers sent twice the new writes that a percentile needs, and had a right to them: if answers are too few then, it is not for lack of calls.
+/// Whether buyers sent twice as many new writes as a percentile needs, at times when the cluster
+/// had to serve them. If so, too few responses cannot be blamed on too few calls.
 fn was_in_demand(evidence: &Evidence, during: &Range<u64>) -> bool {
     let is_new = |call: &&Moment| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
     let excused = [without_majority(evidence), write_stalls::without_room(evidence)].concat();
-    let had_a_right = |call: &&Moment| !excused.iter().any(|time| time.contains(&call.invoked_ns));
-    let sent = evidence.moments.iter().filter(is_new).filter(had_a_right).count() as u64;
+    let must_be_served = |call: &&Moment| !excused.iter().any(|time| time.contains(&call.invoked_ns));
+    let sent = evidence.moments.iter().filter(is_new).filter(must_be_served).count() as u64;
     sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
 
-/// Of the second from `start_ns` on, by what was answered in it and by what was sent in it: who is kept waiting is among no answers
-/// yet. `None` if there are too few answers to say.
+/// Whether the second from `start_ns` is fast, both for the writes that completed in it and for
+/// those that were sent in it. The latter catches calls that are still waiting. `None` if there are
+/// too few responses to tell.
 pub(crate) fn is_quick(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -149,7 +158,8 @@ pub(crate) fn is_quick(
     Some(answered_ns <= quick_ns && p99_of_waits(evidence, start_ns).is_none_or(|waited_ns| waited_ns <= quick_ns))
 }
 
-/// How long the writes that were sent in the second from `start_ns` on waited for any answer, at nodes that could give one.
+/// The p99 wait for any response, over the writes that were sent in the second from `start_ns` to
+/// nodes that were able to respond.
 fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
     let sent = evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
@@ -157,7 +167,8 @@ fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     p99(to_running.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
 }
 
-/// When the call was sent, its node was paused, or had no processor, memory or descriptor for it: it cannot even send it elsewhere.
+/// Whether the call's node was paused or starved of CPU, memory or descriptors when the call was
+/// sent. Such a node cannot even redirect it.
 fn is_kept_from_answering(evidence: &Evidence, call: &Moment) -> bool {
     let before = |stage| {
         evidence
@@ -171,16 +182,17 @@ fn is_kept_from_answering(evidence: &Evidence, call: &Moment) -> bool {
         .any(|kind| matches!(kind.hurt(), Hurt::Pauses | Hurt::LimitsCpu | Hurt::LimitsMemory | Hurt::LimitsDescriptors))
 }
 
-/// Of what was answered in the second from `start_ns` on. `None` if there are too few to say.
+/// The p99 latency of the writes that completed in the second from `start_ns`. `None` if there are
+/// too few.
 fn p99_of_window(writes: &[Acknowledged], fired_ns: u64, start_ns: u64) -> Option<u64> {
     let from = writes.partition_point(|write| write.returned_ns < start_ns);
     let to = writes.partition_point(|write| write.returned_ns < start_ns + WINDOW_NS);
-    // What was sent before, the fault did not touch: its answer was on its way.
+    // The fault did not affect a write that was sent before it: its response was already in flight.
     let after = writes[from..to].iter().filter(|write| write.invoked_ns >= fired_ns);
     p99(after.map(Acknowledged::latency_ns).collect())
 }
 
-/// `None` if there are too few to say.
+/// Returns `None` if there are too few samples.
 fn p99(mut latencies_ns: Vec<u64>) -> Option<u64> {
     if latencies_ns.len() < WINDOW_WRITES_MIN {
         return None;
@@ -189,7 +201,7 @@ fn p99(mut latencies_ns: Vec<u64>) -> Option<u64> {
     percentile(&latencies_ns, 99)
 }
 
-/// After the heal, every node takes writes.
+/// After the heal, every node accepts a write.
 fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
     let fresh: Vec<&Moment> = evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
     finding.checked += fresh.len() as u64;
@@ -199,10 +211,10 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
             continue;
         }
         if evidence.history_is_cut {
-            return finding.unsure("the history ends before a fresh write was answered");
+            return finding.unsure("the history ends before a fresh write got a response");
         }
         if there.clone().all(|call| was_killed(evidence, call)) {
-            finding.unsure(format!("node {node} had been killed when it was to take a fresh write"));
+            finding.unsure(format!("node {node} had been killed before its fresh write"));
             continue;
         }
         let ops: Vec<u64> = there.map(|call| call.op.into()).collect();
@@ -210,7 +222,8 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
     }
 }
 
-/// Its node was gone by SIGKILL, which may be the machine's doing; any other end is its own.
+/// Whether the call's node had died of SIGKILL, which the machine may have sent. Any other exit is
+/// the node's own failure.
 fn was_killed(evidence: &Evidence, call: &Moment) -> bool {
     let last = evidence.processes.iter().rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
     last.is_some_and(|event| matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. }))

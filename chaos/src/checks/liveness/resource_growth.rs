@@ -1,11 +1,12 @@
-//! V23: under a steady load and fault after fault, a node takes no more of the machine in the end than it did before.
+//! V23: under steady load and repeated faults, a node's resource use does not grow.
 //!
-//! Judged in scenarios with `bounds.growth`. The phase of the faults has three thirds: in the first caches fill, and the last is held
-//! against the second, by their medians, because buffers and logs fill and are emptied by turns. Memory and descriptors are those of one
-//! process: a node that was started again has given back what it leaked, and shows nothing. The ledger keeps every order for ever, so
-//! what must not grow there is what one order takes.
+//! This is checked in scenarios with `bounds.growth`. The fault phase is split into thirds. Caches
+//! fill during the first, so the last is compared with the second. The comparison uses medians,
+//! because buffers and logs fill and empty in cycles. Memory and descriptors belong to one process:
+//! a node that was restarted has released whatever it leaked, and proves nothing. The ledger keeps
+//! every order, so its size is measured per order.
 //!
-//! A run that is too short for caches to fill, such as an overload, has `bounds.memory` in its place.
+//! A run that is too short for caches to fill, such as an overload, uses `bounds.memory` instead.
 
 use std::fmt;
 
@@ -33,9 +34,9 @@ impl Resource {
     fn name(self) -> &'static str {
         match self {
             Self::MemoryKib => "KiB of memory",
-            Self::Descriptors => "descriptors",
+            Self::Descriptors => "file descriptors",
             Self::LogKib => "KiB of log",
-            Self::LedgerBytesPerOrder => "bytes of ledger an order",
+            Self::LedgerBytesPerOrder => "bytes of ledger per order",
         }
     }
 
@@ -58,13 +59,19 @@ impl Resource {
 pub struct Growth {
     pub node: u16,
     pub resource: Resource,
-    /// In each third of the phase of the faults.
+    /// The median in each third of the fault phase.
     pub medians: [u64; 3],
 }
 
 impl fmt::Display for Growth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {}, third by third: {} {}", self.node, self.medians.map(grouped).join(" → "), self.resource.name())
+        write!(
+            f,
+            "node {}, median in each third: {} {}",
+            self.node,
+            self.medians.map(grouped).join(" → "),
+            self.resource.name()
+        )
     }
 }
 
@@ -72,21 +79,23 @@ fn finding() -> Finding {
     Finding::of(Invariant::BoundedResources)
 }
 
-/// `None`: the scenario does not ask.
+/// Returns `None` if the scenario has no memory bound.
 #[must_use]
 pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
     let bytes_max = evidence.facts.bounds.memory_bytes?;
-    let mut finding = finding().unsure_if_empty("node whose memory was seen");
+    let mut finding = finding().unsure_if_empty("no node's memory was sampled");
     for (node, samples) in &evidence.footprints {
         finding.checked += samples.len() as u64;
         if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes_max).max().filter(|most| *most > bytes_max) {
-            finding.violated(&[], None, || format!("node {node} had {} MiB resident, at most {}", most >> 20, bytes_max >> 20));
+            finding.violated(&[], None, || {
+                format!("node {node} had {} MiB resident; the bound is {} MiB", most >> 20, bytes_max >> 20)
+            });
         }
     }
     Some(finding)
 }
 
-/// `None`: the scenario does not ask.
+/// Returns `None` if the scenario has no growth bound.
 #[must_use]
 pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
     let allowed = 1.0 + evidence.facts.bounds.growth_share?;
@@ -100,12 +109,12 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
         }
     }
     for unseen in Resource::ALL.into_iter().filter(|resource| growths.iter().all(|growth| growth.resource != *resource)) {
-        finding.unsure(format!("{}: no node was seen for long enough without a new start", unseen.name()));
+        finding.unsure(format!("{}: no node was sampled for long enough without a restart", unseen.name()));
     }
     Some(finding)
 }
 
-/// All that were seen throughout.
+/// The growth of every resource and node that was sampled throughout the fault phase.
 #[must_use]
 pub fn growths(evidence: &Evidence) -> Vec<Growth> {
     let of_nodes = |resource| evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource));
@@ -130,7 +139,7 @@ fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> 
     Some(Growth { node, resource, medians: [median(0)?, median(1)?, median(2)?] })
 }
 
-/// As the node said last before then.
+/// The count in the node's last status at or before `at_ns`.
 fn orders_issued(evidence: &Evidence, node: u16, at_ns: u64) -> Option<u64> {
     let before = evidence.statuses.iter().rev().filter(|status| status.node == node && status.at_ns <= at_ns);
     before.flat_map(|status| &status.totals).map(|totals| totals.orders_issued).next()
@@ -141,7 +150,8 @@ mod tests {
     use super::*;
     use crate::history::{LedgerTotals, StatusSample};
 
-    /// One node, seen at the times 0 to 89, at each of which it has issued ten more orders; `alter` is told the time.
+    /// One node, sampled at the times 0 to 89, that issues ten orders between samples. `alter`
+    /// receives the time.
     fn run(alter: impl Fn(u64, &mut Footprint)) -> Evidence {
         let mut evidence = Evidence { phases: vec![(0, Phase::Faults), (90, Phase::Heal)], ..Evidence::default() };
         evidence.facts.bounds.growth_share = Some(0.1);
@@ -167,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn one_moment_above_the_bound_of_memory_is_too_much() {
+    fn one_sample_above_the_memory_bound_is_a_violation() {
         for (more_bytes, violations) in [(0, 0), (1, 1)] {
             let mut evidence = run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
             evidence.facts.bounds.memory_bytes = Some(100 << 20);
@@ -177,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn caches_that_fill_logs_that_are_purged_and_a_ledger_that_keeps_its_orders_are_flat() {
+    fn filling_caches_purged_logs_and_new_orders_are_not_growth() {
         let found = judged(|at, taken| {
             taken.resident_bytes += at.min(30) << 22;
             taken.log_bytes += (at % 10) << 22;
@@ -186,30 +196,30 @@ mod tests {
     }
 
     #[test]
-    fn each_leak_is_found_by_its_name() {
+    fn each_leak_is_named() {
         for (found, told) in [
             (judged(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
-            (judged(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 descriptors"),
+            (judged(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 file descriptors"),
             (judged(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
-            (judged(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger an order"),
+            (judged(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger per order"),
         ] {
             assert!(found.violations == 1 && found.shown[0].text.ends_with(told), "{found:?}");
         }
     }
 
     #[test]
-    fn a_node_that_was_started_again_shows_nothing_of_memory_and_descriptors() {
+    fn restart_makes_memory_and_descriptors_inconclusive() {
         let found = judged(|at, taken| taken.pid += u32::from(at > 60));
         assert_eq!((found.checked, found.violations, found.inconclusive.len()), (2, 0, 2));
     }
 
     #[test]
-    fn a_scenario_without_the_bound_is_not_asked() {
+    fn scenario_without_the_bound_is_not_checked() {
         assert_eq!(nothing_grows(&Evidence::default()), None);
     }
 
     #[test]
-    fn a_node_may_grow_by_the_share_and_no_more() {
+    fn growth_is_limited_to_the_share() {
         for (in_the_end, violations) in [(75, 0), (76, 1)] {
             let mut evidence = run(|at, taken| taken.descriptors = if at < 60 { 50 } else { in_the_end });
             evidence.facts.bounds.growth_share = Some(0.5);

@@ -1,41 +1,47 @@
-//! Of V22: no payment is turned away while a new order is let in, where it was turned away; nor is anything else that stands above new
-//! orders: a refund that was settled, a stamp, a void.
+//! Part of V22: load is shed in priority order. A node that admits a new order must not shed a
+//! payment, or anything else that outranks new orders: a refund settlement, a stamp or a void.
 //!
-//! A node bounds what waits with it, and a payment has more room than a new order has: where not even the payment found room, the
-//! order must not. A payment that is shed is answered at once, sooner than any order that is let in, so it is no use to look for an
-//! order that began and ended meanwhile. What counts is an order that was sent to the node shortly *before*: the room that it found
-//! was the payment's too, unless all of the room between the two bounds, tens of thousands of commands, was filled in
-//! [`FILLED_BY_NOBODY_NS`]. (What was sent after the payment proves nothing: when a leader is lost, all who wait are sent away, and
-//! there is room at once. And a batch on a stream needs no room among the calls.)
+//! A node bounds its pending requests, and the limit for payments is higher than that for new
+//! orders. So if a payment exceeds its limit, a new order must too. A shed payment is rejected at
+//! once, sooner than any admitted order completes, so no order can start and finish in the
+//! meantime. The evidence is therefore an order that was sent to the node shortly *before* the
+//! payment. The capacity that it found was available to the payment too, unless the gap between the
+//! two limits, tens of thousands of commands, filled within [`FILLED_BY_NOBODY_NS`].
 //!
-//! A payment that waited in vain is told so after its time; for it an order counts that came later and was answered before.
+//! An order that was sent after the payment proves nothing: when a leader is lost, all pending
+//! requests are rejected and capacity is free at once. Nor does a batch on a stream, which does not
+//! count against the limit on calls.
+//!
+//! A payment that times out in the queue is rejected only at its deadline. The evidence for it is
+//! an order that was sent later and completed earlier.
 
 use crate::checks::evidence::{Asked, Known, Moment};
 use crate::checks::{Evidence, Finding};
 use crate::util::stats::MS;
 
-/// From when an order is sent until a payment behind it is turned away. In so short a time nobody sends a node the commands between
-/// the two bounds: with the 38,000 of this system it would take 150,000 a second, thirty times its peak; with the 13,000 between orders and
-/// stamps still ten times.
+/// The longest time from sending an order to shedding a payment for which the order counts as
+/// evidence. The gap between the two limits cannot fill this fast. For this system's 38,000
+/// commands it would take 150,000 a second, thirty times its peak; for the 13,000 between orders
+/// and stamps, still ten times.
 const FILLED_BY_NOBODY_NS: u64 = 250 * MS;
 
-/// `is_overload`: the scenario brings more load than can be served, and all of it is new orders.
+/// `is_overload` means that the scenario offers more load than can be served, all of it new orders.
 pub(crate) fn payments_are_let_in(evidence: &Evidence, is_overload: bool, finding: &mut Finding) {
     let calls = || evidence.moments.iter().filter(|call| stands_above_new_orders(call));
     finding.checked += calls().count() as u64;
-    // In other drills a payment may wait in vain for a leader whose disk or process stands still.
-    let waited_in_vain = |call: &Moment| call.known == Known::NotInTime && call.asked == Asked::Payment;
-    let turned_away = |call: &&Moment| call.known == Known::Shed || is_overload && waited_in_vain(call);
-    if calls().any(|call| turned_away(&call)) {
+    // In other drills, a payment may time out at a leader whose disk or process has stalled.
+    let timed_out = |call: &Moment| call.known == Known::NotInTime && call.asked == Asked::Payment;
+    let is_rejected = |call: &&Moment| call.known == Known::Shed || is_overload && timed_out(call);
+    if calls().any(|call| is_rejected(&call)) {
         let orders = LetIn::of(&evidence.moments);
-        calls().filter(turned_away).for_each(|call| let_in(call, &orders, is_overload, finding));
+        calls().filter(is_rejected).for_each(|call| let_in(call, &orders, is_overload, finding));
     }
     if is_overload {
         counted_by_nodes(evidence, finding);
     }
 }
 
-/// In a batch with others a single command does not.
+/// Whether the call outranks new orders. A write other than a payment does so only outside a batch.
 const fn stands_above_new_orders(call: &Moment) -> bool {
     match call.asked {
         Asked::Payment => true,
@@ -44,57 +50,61 @@ const fn stands_above_new_orders(call: &Moment) -> bool {
     }
 }
 
-/// `call`: was turned away.
+/// Checks one call that was shed or timed out.
 fn let_in(call: &Moment, orders: &LetIn, is_overload: bool, finding: &mut Finding) {
     let (id, node) = (u64::from(call.op), call.node);
     let (is_shed, is_payment) = (call.known == Known::Shed, call.asked == Asked::Payment);
     let (order, when) = match is_shed {
         true => (orders.before(call), "was sent just before it"),
-        false => (orders.meanwhile(call), "came after it"),
+        false => (orders.meanwhile(call), "was sent after it"),
     };
     if let Some(order) = order {
-        let what = if is_payment { "a payment" } else { "a call about an order that was placed" };
+        let what = if is_payment { "a payment" } else { "a call about an existing order" };
         finding.violated(&[id, order.op.into()], None, || {
-            format!("node {node} turned {what} away, and let in a new order that {when}")
+            format!("node {node} rejected {what}, but admitted a new order that {when}")
         });
     } else if is_shed && is_payment && is_overload {
-        finding.violated(&[id], None, || format!("node {node} turned a payment away: with such a load it has room for all"));
+        finding.violated(&[id], None, || {
+            format!("node {node} shed a payment, although it has capacity for all payments at this load")
+        });
     }
 }
 
-/// What the tool may not have seen: a gateway's notice that somebody else forwarded, a call whose answer was lost.
+/// Covers what the tool may not have seen: a gateway's notification that another node forwarded, or
+/// a call whose response was lost.
 fn counted_by_nodes(evidence: &Evidence, finding: &mut Finding) {
     for (node, shed) in &evidence.facts.payments_shed {
         if *shed > 0 {
-            finding.violated(&[], None, || format!("node {node} itself counts {shed} calls with payments that it turned away"));
+            finding.violated(&[], None, || format!("the metrics of node {node} count {shed} shed calls with payments"));
         }
     }
 }
 
-/// New orders, one a call, that were executed; by node, and in the order in which they were sent.
+/// Unbatched new orders that were executed, sorted by node and send time.
 struct LetIn<'a>(Vec<&'a Moment>);
 
 impl<'a> LetIn<'a> {
     fn of(moments: &'a [Moment]) -> Self {
-        let is_let_in = |call: &&Moment| {
+        let is_admitted = |call: &&Moment| {
             call.asked == Asked::NewOrder && !call.in_batch && matches!(call.known, Known::Executed | Known::Replayed)
         };
-        let mut orders: Vec<&Moment> = moments.iter().filter(is_let_in).collect();
+        let mut orders: Vec<&Moment> = moments.iter().filter(is_admitted).collect();
         orders.sort_unstable_by_key(|order| (order.node, order.invoked_ns, order.ended_ns, order.op));
         Self(orders)
     }
 
-    /// Sent to the same node in [`FILLED_BY_NOBODY_NS`] before the payment's answer, but not after the payment: the last.
+    /// The last order that was sent to the same node no later than the payment, and within
+    /// [`FILLED_BY_NOBODY_NS`] of the payment's response.
     fn before(&self, payment: &Moment) -> Option<&'a Moment> {
         let until = self.0.partition_point(|order| (order.node, order.invoked_ns) <= (payment.node, payment.invoked_ns));
         let earliest_ns = payment.ended_ns.saturating_sub(FILLED_BY_NOBODY_NS);
         let recent =
             self.0[..until].iter().rev().take_while(|order| order.node == payment.node && order.invoked_ns >= earliest_ns);
-        // One that was answered from what had happened before needed no room.
+        // A replayed order needed no capacity.
         recent.copied().find(|order| order.known == Known::Executed)
     }
 
-    /// Sent to the same node after the payment, and answered before it: the last.
+    /// The last order that was sent to the same node after the payment and completed before it.
     fn meanwhile(&self, payment: &Moment) -> Option<&'a Moment> {
         let (node, from, until) = (payment.node, payment.invoked_ns, payment.ended_ns);
         let at = self.0.partition_point(|order| (order.node, order.invoked_ns) < (node, from));
@@ -140,23 +150,23 @@ mod tests {
         finding.shown.into_iter().map(|shown| shown.ops).collect()
     }
 
-    /// Turned away at once.
+    /// A payment that is shed at once.
     fn shed() -> Moment {
         call(1, 2, Asked::Payment, (1_000, 1_001), Known::Shed)
     }
 
     #[test]
-    fn a_payment_that_is_shed_at_once_right_behind_an_order_that_is_let_in_is_a_violation() {
+    fn payment_shed_right_after_an_admitted_order_is_a_violation() {
         assert_eq!(found(shed(), &[order(2, (999, 1_900), Known::Executed)], false), [[1, 7]]);
         assert_eq!(found(shed(), &[order(2, (751, 900), Known::Executed)], false), [[1, 7]], "a quarter of a second before");
     }
 
     #[test]
-    fn a_single_call_about_an_order_that_was_placed_stands_above_new_orders_too() {
+    fn single_call_about_an_existing_order_outranks_new_orders() {
         let order = || order(2, (999, 1_900), Known::Executed);
         let stamp = call(1, 2, Asked::OtherWrite, (1_000, 1_001), Known::Shed);
         assert_eq!(found(stamp, &[order()], false), [[1, 7]]);
-        assert_eq!(found(stamp, &[], true), Vec::<Vec<u64>>::new(), "there is not room for all of them");
+        assert_eq!(found(stamp, &[], true), Vec::<Vec<u64>>::new(), "capacity is not guaranteed for such calls");
         let read = call(1, 2, Asked::Read, (1_000, 1_001), Known::Shed);
         for other in [Moment { in_batch: true, ..stamp }, read] {
             let evidence = Evidence { moments: vec![other, order()], ..Evidence::default() };
@@ -167,15 +177,15 @@ mod tests {
     }
 
     #[test]
-    fn an_order_proves_nothing_that_found_other_room_than_the_payment() {
+    fn order_admitted_under_other_conditions_proves_nothing() {
         let batch = Moment { in_batch: true, ..order(2, (999, 1_900), Known::Executed) };
         let rows = [
             (order(2, (999, 1_000), Known::Shed), "it was shed too"),
             (order(3, (999, 1_900), Known::Executed), "at another node"),
-            (order(2, (750, 900), Known::Executed), "so long before that the room may have filled up since"),
-            (order(2, (1_002, 1_900), Known::Executed), "after the payment: a lost leader makes room at once"),
-            (order(2, (999, 1_900), Known::Replayed), "it was there before, and needed no room"),
-            (batch, "it has the room of the payments beside it"),
+            (order(2, (750, 900), Known::Executed), "so much earlier that the queue may have filled since"),
+            (order(2, (1_002, 1_900), Known::Executed), "after the payment: losing the leader frees capacity at once"),
+            (order(2, (999, 1_900), Known::Replayed), "a replay needs no capacity"),
+            (batch, "a batch has the priority of the payments in it"),
         ];
         for (order, why) in rows {
             assert_eq!(found(shed(), &[order], false), Vec::<Vec<u64>>::new(), "{why}");
@@ -183,17 +193,17 @@ mod tests {
     }
 
     #[test]
-    fn under_overload_no_payment_is_shed_and_none_waits_in_vain_while_later_orders_are_served() {
+    fn under_overload_no_payment_is_shed_or_overtaken() {
         assert_eq!(found(shed(), &[], true), [[1]]);
         let late = call(1, 2, Asked::Payment, (1_000, 6_000), Known::NotInTime);
         let (before, later) = (order(2, (999, 1_900), Known::Executed), order(2, (2_000, 3_000), Known::Executed));
         assert_eq!(found(late, &[before, later], true), [[1, 7]]);
         assert_eq!(found(late, &[before], true), Vec::<Vec<u64>>::new(), "everyone waited");
-        assert_eq!(found(late, &[later], false), Vec::<Vec<u64>>::new(), "a disk may have stood still");
+        assert_eq!(found(late, &[later], false), Vec::<Vec<u64>>::new(), "a disk may have stalled");
     }
 
     #[test]
-    fn what_a_node_counts_as_shed_is_held_against_it_under_overload_alone() {
+    fn shed_metric_counts_only_under_overload() {
         let mut evidence = Evidence::default();
         evidence.facts.payments_shed = [(1, 0), (2, 5), (3, 0)].into();
         for (is_overload, violations) in [(true, 1), (false, 0)] {
@@ -204,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_payment_is_overtaken_and_only_at_its_own_node() {
+    fn overtaking_counts_only_for_payments_at_the_same_node() {
         let late = |asked| call(1, 2, asked, (1_000, 6_000), Known::NotInTime);
         let served_by = |node| [order(node, (1_000, 3_000), Known::Executed)];
         assert_eq!(found(late(Asked::Payment), &served_by(2), true), [[1, 7]]);

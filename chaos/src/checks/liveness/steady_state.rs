@@ -1,8 +1,10 @@
-//! V15: no lasting damage. Some time after the last fault as many buyers are served in time as before the first, and nobody waits behind
-//! what the faults left in queues; without anybody's help, for nothing is restarted then.
+//! V15: no lasting degradation. Some time after the last fault, as large a share of buyers is
+//! served in time as before the first, and no backlog remains. The cluster must manage that
+//! unaided, because nothing is restarted then.
 //!
-//! An order or a payment is served in time if it had its answer, over all attempts, as quickly as V14 wants writes to be again. So a
-//! queue that does not empty shows, and a node that answers slowly for ever; and whatever the rate of arrivals does, shares compare.
+//! An order or payment is served in time if its latency over all attempts is normal by V14's
+//! measure. This reveals a queue that never drains and a node that stays slow. Shares are
+//! comparable whatever the arrival rate does.
 
 use std::ops::Range;
 
@@ -14,7 +16,7 @@ use crate::history::{FaultStage, Purpose};
 use crate::util::hash::Map;
 use crate::util::stats::MS;
 
-/// Of the share that was served in time before.
+/// The required fraction of the share that was served in time before the faults.
 const SERVED_AGAIN: f64 = 0.95;
 /// Calls that a window needs for a share to mean something.
 const ASKED_MIN: usize = 50;
@@ -24,23 +26,23 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
     let mut finding = Finding::of(Invariant::SteadyState);
     let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {
-        // Nothing was broken.
+        // No fault was injected.
         return finding;
     };
-    // Runs of earlier versions ask for nothing.
+    // Runs of earlier versions have no such bound.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
     let Some(quick_ns) = recovery::quick_ns(evidence, writes) else {
-        finding.unmeasured("too little was written before the first fault to say what is quick");
+        finding.unmeasured("there were too few writes before the first fault for a latency baseline");
         return finding;
     };
     let is_healed = |fault: u32, node: u16| at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node));
     if let Some(open) = at(FaultStage::Injected).find(|event| !is_healed(event.fault, event.node)) {
-        finding.unsure(format!("fault {} was never over at node {}", open.fault, open.node));
+        finding.unsure(format!("fault {} was never healed at node {}", open.fault, open.node));
         return finding;
     }
     let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);
     let from_ns = last_ns.saturating_add(whole_again_ms.saturating_mul(MS));
-    // Who came later may not have been waited for.
+    // The tool may not have waited for the responses to later calls.
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
     for (asked, what) in [(Asked::NewOrder, "orders"), (Asked::Payment, "payments")] {
         let served = |came| Served::of(evidence, asked, came, quick_ns);
@@ -59,7 +61,7 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     if before.asked < ASKED_MIN || after.asked < ASKED_MIN {
         let (then, now) = (before.asked, after.asked);
         finding.unmeasured(format!(
-            "{then} {what} came before the first fault and {now} some time after the last: too few to compare"
+            "too few {what} to compare: {then} before the first fault and {now} once the last had settled"
         ));
         return;
     }
@@ -69,16 +71,16 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     }
     let (now, then) = (after.share() * 100.0, before.share() * 100.0);
     let why =
-        format!("{now:.1} % of the {what} were answered in time some time after the last fault, {then:.1} % before the first");
+        format!("{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % before the first");
     finding.missed_unless(harness_lag::tool_was_late(evidence, window), &after.late, why);
 }
 
-/// Of what was first asked in some time.
+/// Counts of the requests that were first due in some period.
 #[derive(Default)]
 struct Served {
     asked: usize,
     in_time: usize,
-    /// Calls of some that were not.
+    /// The ops of some requests that were not served in time.
     late: Vec<u64>,
 }
 
@@ -89,19 +91,19 @@ impl Served {
         let is_wanted = |call: &&Moment| {
             call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && came.contains(&call.intended_ns)
         };
-        // Who asks again asks for the same, from the same moment on.
-        let mut wishes: Map<(u32, u64), (bool, u32)> = Map::default();
+        // A retry has the same session and intended time as the first attempt.
+        let mut requests: Map<(u32, u64), (bool, u32)> = Map::default();
         for call in evidence.moments.iter().filter(is_wanted) {
             let is_answer = call.is_written() || call.known == Known::RefusedThere;
             let in_time = is_answer && call.known_ns <= call.intended_ns.saturating_add(quick_ns);
-            let (served, _) = wishes.entry((call.session, call.intended_ns)).or_insert((false, call.op));
+            let (served, _) = requests.entry((call.session, call.intended_ns)).or_insert((false, call.op));
             *served |= in_time;
         }
-        let in_time = wishes.values().filter(|(served, _)| *served).count();
-        let mut late: Vec<u64> = wishes.values().filter(|(served, _)| !served).map(|(_, op)| u64::from(*op)).collect();
+        let in_time = requests.values().filter(|(served, _)| *served).count();
+        let mut late: Vec<u64> = requests.values().filter(|(served, _)| !served).map(|(_, op)| u64::from(*op)).collect();
         late.sort_unstable();
         late.truncate(Self::LATE_SHOWN_MAX);
-        Self { asked: wishes.len(), in_time, late }
+        Self { asked: requests.len(), in_time, late }
     }
 
     #[expect(clippy::cast_precision_loss, reason = "calls of one drill")]

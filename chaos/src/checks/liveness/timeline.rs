@@ -1,4 +1,5 @@
-//! What was acknowledged when, and which fault left a majority when. V14 judges it, the verdict and the page show it.
+//! Timeline of a run: acknowledged writes, faults, and the periods with a healthy majority. V14
+//! checks it, and the verdict and the report show it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,8 +14,8 @@ pub use crate::util::stats::MS;
 /// A pause belongs to a kill if it begins within so long after it.
 const PAUSE_HORIZON_NS: u64 = 10_000 * MS;
 
-/// A write that was answered from its place in the log: executed, or refused there. A series that is sold out refuses, also
-/// when all is well.
+/// A write that got its response from a log position, whether executed or refused there. Refusals
+/// count because a healthy cluster also refuses orders for a sold-out series.
 #[derive(Debug, Clone, Copy)]
 pub struct Acknowledged {
     pub intended_ns: u64,
@@ -23,14 +24,14 @@ pub struct Acknowledged {
 }
 
 impl Acknowledged {
-    /// From the time at which the schedule wanted it sent.
+    /// The latency from the time at which the write was scheduled to be sent.
     #[must_use]
     pub fn latency_ns(&self) -> u64 {
         self.returned_ns.saturating_sub(self.intended_ns)
     }
 }
 
-/// In the order in which they were acknowledged.
+/// Returns the writes in acknowledgement order.
 #[must_use]
 pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
     let acknowledged = |call: &&Moment| matches!(call.ended, Ended::Written | Ended::RefusedThere);
@@ -64,32 +65,33 @@ pub(crate) fn arrivals_start(evidence: &Evidence) -> u64 {
     evidence.phase_start(Phase::WarmUp).unwrap_or(0)
 }
 
-/// Until when somebody would have noticed that nothing works: the last arrival of a buyer, for arrivals wait for nobody.
+/// The time of the last arrival. Arrivals are open-loop, so an outage is noticed until then.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
     let is_arrival = |call: &&Moment| call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder;
     evidence.moments.iter().filter(is_arrival).map(|call| call.invoked_ns).max().unwrap_or(0)
 }
 
-/// A fault, when it fired, and from when on a majority was healthy again.
+/// A fault, with the time at which it fired and the time from which a majority was healthy again.
 #[derive(Debug, Clone)]
 pub struct Window {
     pub fault: u32,
     pub kind: Text,
-    /// Before `fired_ns` where it lay in wait for its node.
+    /// Earlier than `fired_ns` if the fault was armed first and triggered later.
     pub injected_ns: u64,
     pub fired_ns: u64,
-    /// `None`: never again in this run.
+    /// `None` if a majority was never healthy again.
     pub healthy_ns: Option<u64>,
-    /// When the last of its targets was there again; as it fired, if nobody said so.
+    /// When its last target was healed, or the injection time if no heal was recorded.
     pub undone_ns: u64,
     pub on_leader: bool,
-    /// Nodes that it hit.
+    /// The number of nodes that it hit.
     pub targets: usize,
 }
 
 impl Window {
-    /// SIGKILL to the leader alone: an orderly stop hands over, and is another kind.
+    /// Whether this is a SIGKILL to the leader alone. A graceful stop transfers leadership, and is
+    /// another kind of fault.
     #[must_use]
     pub fn is_leader_kill(&self) -> bool {
         *self.kind == *FaultKind::KillLeader.name() && self.on_leader && self.targets == 1
@@ -100,8 +102,8 @@ impl Window {
     }
 }
 
-/// One for each fault that was seen to hurt, in the order in which they fired. Of faults that overlap, the next begins before the one
-/// before it is undone: whatever is still broken by that keeps nodes from being healthy.
+/// Returns one window for each fault that took effect, in firing order. If faults overlap, nodes
+/// that an earlier fault still affects do not count as healthy.
 #[must_use]
 pub fn windows(evidence: &Evidence) -> Vec<Window> {
     let mut windows: BTreeMap<u32, Window> = BTreeMap::new();
@@ -120,17 +122,18 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
                     on_leader: false,
                     targets: 0,
                 });
-                // It is fired when it has hit all: those that were hit last may be the majority.
+                // A fault has fired once it has hit all its targets, because the last ones may cost
+                // the majority.
                 (window.injected_ns, window.fired_ns) = (event.at_ns, event.at_ns);
                 window.on_leader |= event.role == NodeRole::Leader;
                 window.targets += usize::from(hit.insert((event.fault, event.node)));
             }
             FaultStage::Effective => {
                 landed.insert(event.fault);
-                // It lay in wait, and hurts from here.
-                let was_met =
+                // These faults are armed first, and fire only when they take effect.
+                let is_triggered =
                     FaultKind::named(&event.kind).is_some_and(|kind| matches!(kind.hurt(), Hurt::Crashes | Hurt::FillsDisks));
-                if let Some(window) = windows.get_mut(&event.fault).filter(|_| was_met) {
+                if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_triggered) {
                     window.fired_ns = event.at_ns;
                 }
             }
@@ -150,19 +153,19 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
     windows
 }
 
-/// While some node was down and a majority up.
+/// The periods in which some node was down and a majority was up.
 #[must_use]
 pub fn partial_outages(evidence: &Evidence) -> Vec<Range<u64>> {
     let partial = evidence.facts.majority()..evidence.facts.nodes.len();
     Health::of(evidence).times_with(&partial, evidence.last_ns)
 }
 
-/// While no majority was up.
+/// The periods in which no majority was up.
 pub(crate) fn without_majority(evidence: &Evidence) -> Vec<Range<u64>> {
     Health::of(evidence).times_with(&(0..evidence.facts.majority()), u64::MAX)
 }
 
-/// How many nodes were up and there for the others, after each change.
+/// The number of nodes that were up and reachable, after each change.
 struct Health {
     changes: Vec<(u64, usize)>,
     majority: usize,
@@ -173,7 +176,7 @@ struct Health {
 enum Change {
     Answers,
     Ends,
-    /// It lives, and this fault keeps it from the others.
+    /// The node is alive, but this fault keeps it from the others.
     Held(u32),
     LetGo(u32),
 }
@@ -190,14 +193,15 @@ impl Health {
                 Change::Held(fault) => drop(held.insert((node, fault))),
                 Change::LetGo(fault) => drop(held.remove(&(node, fault))),
             }
-            // One that two faults hold is there when both have let it go.
+            // A node that two faults affect is available only when both are healed.
             let is_held = |node: u16| held.range((node, 0)..=(node, u32::MAX)).next().is_some();
             changes.push((at_ns, up.iter().filter(|node| !is_held(**node)).count()));
         }
         Self { changes, majority: evidence.facts.majority() }
     }
 
-    /// While so many were up; the last state lasts until `end_ns`.
+    /// The periods in which the number of healthy nodes was in `nodes`. The last state lasts until
+    /// `end_ns`.
     fn times_with(&self, nodes: &Range<usize>, end_ns: u64) -> Vec<Range<u64>> {
         let ends = self.changes.iter().skip(1).map(|(at_ns, _)| *at_ns).chain([end_ns]);
         let lasting = self.changes.iter().zip(ends).filter(|((_, up), _)| nodes.contains(up));
@@ -214,7 +218,7 @@ impl Health {
     }
 }
 
-/// In the order of time.
+/// Returns the changes, sorted by time.
 fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
     let mut changes: Vec<(u64, u16, Change)> = Vec::new();
     for event in &evidence.processes {
@@ -225,10 +229,11 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
         }
     }
     for event in &evidence.faults {
-        // (A kind of another version of the tool is taken for a kill.)
+        // A kind from another version of the tool is treated as a kill.
         let (takes_away, ends) = FaultKind::named(&event.kind).map_or((true, true), |kind| (kind.takes_away(), kind.ends()));
         match event.stage {
-            // A signal ends a node's health; its exit is only noticed later. It is healthy again from its first answer on.
+            // A node is down from the signal on, although its exit is noticed later. It is healthy
+            // again from its first response.
             FaultStage::Injected if takes_away && ends => changes.push((event.at_ns, event.node, Change::Ends)),
             FaultStage::Injected if takes_away => changes.push((event.at_ns, event.node, Change::Held(event.fault))),
             FaultStage::Healed if takes_away && !ends => changes.push((event.at_ns, event.node, Change::LetGo(event.fault))),
@@ -239,8 +244,8 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
     changes
 }
 
-/// Around each leader kill, the longest time without an acknowledged write that begins or lasts after it, nanoseconds. Of one that
-/// another fault overlaps, nobody could say whose the pause was.
+/// The longest time without an acknowledged write around each leader kill, in nanoseconds. A kill
+/// that overlaps another fault is skipped, because the stall cannot be attributed.
 #[must_use]
 pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
     let windows = windows(evidence);
@@ -252,7 +257,8 @@ pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
     for (at, window) in windows.iter().enumerate().filter(|(_, window)| counts(window)) {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns);
         let until_ns = next_ns.min(traffic_end_ns).min(window.fired_ns.saturating_add(PAUSE_HORIZON_NS));
-        // From the last acknowledgement before the kill, or the pause that the kill fell into would be cut.
+        // Start from the last acknowledgement before the kill, so that a stall that spans the kill
+        // counts in full.
         let from = writes.partition_point(|write| write.returned_ns <= window.fired_ns).saturating_sub(1);
         let around = writes[from..].iter().take_while(|write| write.returned_ns <= until_ns).map(|write| write.returned_ns);
         let times: Vec<u64> = around.collect();
@@ -281,7 +287,7 @@ mod tests {
         ProcessEvent { at_ns, node, step: ProcessStep::Ready }
     }
 
-    /// Three nodes that are ready from the start, and are ready again so.
+    /// Three nodes that are ready from the start, and again at the given events.
     fn evidence(faults: Vec<FaultEvent>, ready_again: &[ProcessEvent]) -> Evidence {
         let facts = RunFacts { nodes: vec![1, 2, 3], ..RunFacts::default() };
         let processes = [1, 2, 3].map(|node| ready(0, node)).into_iter().chain(ready_again.iter().copied()).collect();
@@ -289,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn after_all_were_killed_a_majority_is_healthy_when_two_answer_again() {
+    fn majority_is_healthy_when_two_of_three_are_back() {
         let hits = (1..=3).flat_map(|node| {
             let at_ns = 100 + u64::from(node);
             [FaultStage::Injected, FaultStage::Effective].map(|stage| fault(at_ns, stage, FaultKind::KillAll, node))
@@ -300,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_leaves_a_majority_leaves_it_healthy() {
+    fn minority_fault_keeps_the_majority_healthy() {
         for kind in FaultKind::ALL.into_iter().filter(|kind| kind.nodes_left(3) >= 2) {
             let hit = [FaultStage::Injected, FaultStage::Effective].map(|stage| fault(100, stage, kind, 1));
             assert_eq!(windows(&evidence(hit.to_vec(), &[]))[0].healthy_ns, Some(100), "{}", kind.name());
@@ -308,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_cut_off_is_there_again_when_the_cut_is_healed() {
+    fn isolated_node_is_back_when_the_partition_heals() {
         let stages = [(100, FaultStage::Injected), (100, FaultStage::Effective), (150, FaultStage::Healed)];
         let cut = stages.map(|(at_ns, stage)| fault(at_ns, stage, FaultKind::IsolateLeader, 1));
         let evidence = evidence(cut.to_vec(), &[]);
@@ -323,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_two_faults_hold_is_there_when_both_have_let_it_go() {
+    fn node_under_two_faults_is_back_when_both_heal() {
         let pause = hit(1, FaultKind::PauseLeader, 1, [100, 150]);
         let mute = hit(2, FaultKind::MuteLeader, 1, [110, 200]);
         let evidence = evidence([pause, mute].concat(), &[]);
@@ -333,8 +339,9 @@ mod tests {
     }
 
     #[test]
-    fn of_overlapping_faults_the_majority_is_healthy_when_enough_are_undone() {
-        // The leader sleeps, and one follower is dead: two of three are away until the leader wakes.
+    fn majority_returns_when_enough_overlapping_faults_heal() {
+        // The leader is paused and one follower is dead, so two of three are down until the leader
+        // resumes.
         let pause = hit(1, FaultKind::PauseLeader, 1, [100, 150]);
         let kill = hit(2, FaultKind::KillFollower, 2, [120, 190]);
         let evidence = evidence([pause, kill].concat(), &[ready(190, 2)]);
@@ -343,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_started_while_it_is_cut_off_is_not_there_yet() {
+    fn node_restarted_while_isolated_is_still_down() {
         let isolate = hit(1, FaultKind::IsolateFollower, 2, [100, 250]);
         let kill = hit(2, FaultKind::KillFollower, 2, [120, 190]);
         let other = hit(3, FaultKind::KillLeader, 1, [195, 260]);
@@ -352,8 +359,8 @@ mod tests {
     }
 
     #[test]
-    fn windows_stand_in_the_order_in_which_their_faults_fired() {
-        // Those of conditions have the higher numbers, whenever they fire.
+    fn windows_are_in_firing_order() {
+        // Conditional faults have the higher numbers, whenever they fire.
         let by_condition = hit(7, FaultKind::PauseLeader, 1, [100, 110]);
         let timed = hit(1, FaultKind::PauseLeader, 1, [200, 210]);
         let evidence = evidence([timed, by_condition].concat(), &[]);
@@ -361,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pause_of_a_leader_kill_that_another_fault_overlaps_is_nobodys() {
+    fn overlapped_leader_kill_has_no_write_pause() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
         let write = |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
         let pauses = |other_ns: [u64; 2]| {
@@ -374,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_takes_no_node_away_leaves_it_healthy() {
+    fn slow_node_counts_as_healthy() {
         let slow = hit(1, FaultKind::SlowLeader, 1, [100, 150]);
         let kill = hit(2, FaultKind::KillFollower, 2, [120, 190]);
         let evidence = evidence([slow, kill].concat(), &[ready(190, 2)]);
@@ -382,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_killed_is_away_until_it_answers_again_whenever_it_was_started() {
+    fn killed_node_is_down_until_it_responds() {
         let kill = hit(1, FaultKind::KillFollower, 2, [100, 130]);
         let outages: Vec<_> = partial_outages(&evidence(kill.to_vec(), &[ready(150, 2)]));
         let mut late = outages.into_iter().filter(|outage| outage.start >= 100);
@@ -390,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_lasts_until_the_next_write_or_to_the_end() {
+    fn pause_lasts_until_the_next_write_or_the_end() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
         let evidence = evidence(kill.to_vec(), &[ready(150, 1)]);
         let write = |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
@@ -399,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_is_issued_when_that_was_first_acknowledged() {
+    fn issue_time_is_the_first_acknowledgement() {
         use crate::checks::fixtures::{ORDER, call, pay, place, unknown, written};
         use crate::history::WriteAnswer;
         let paid = |outcome| written(5, WriteAnswer::Recorded { outcome, serials: None });
@@ -421,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_buyer_to_come_ends_the_arrivals() {
+    fn last_new_order_ends_the_arrivals() {
         use crate::checks::fixtures::{call, pay, place, unknown};
         let moment = |at_ns, purpose, request| {
             let mut op = call(1, [at_ns, at_ns], request, unknown());
@@ -438,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_without_an_end_is_counted_for_ten_seconds() {
+    fn endless_pause_counts_as_ten_seconds() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
         let evidence = Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
         let last = Acknowledged { intended_ns: 100, invoked_ns: 100, returned_ns: 100 };

@@ -1,5 +1,7 @@
-//! Of V14: pauses of writes that no fault explains. A node that comes back must not take the service away, and one that hangs before
-//! it ends, on a full disk or at a crash point, must not keep the others from serving.
+//! Part of V14: write stalls that no fault explains.
+//!
+//! A node that rejoins must not disrupt the service. A node that hangs before it exits, on a full
+//! disk or at a crash point, must not keep the others from serving.
 
 use std::collections::BTreeSet;
 use std::iter::once;
@@ -12,9 +14,11 @@ use crate::history::{FaultEvent, FaultStage, Purpose};
 use crate::scenario::FaultKind;
 use crate::util::stats::MS;
 
-/// Times in which somebody waited for longer than `bounds.first_success` and no write succeeded, each with the last fault before it.
+/// Finds the periods longer than `bounds.first_success` in which a client waited and no write
+/// succeeded, each with the last fault before it.
 ///
-/// Each fault starts the bound anew, whether it lands or not. `recovering`: until the first write after a fault, which is judged already.
+/// Every fault restarts the bound, whether or not it takes effect. `recovering` holds the periods
+/// until the first write after each fault, which are already checked.
 pub(crate) fn too_long(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -24,15 +28,16 @@ pub(crate) fn too_long(
     let excused = [recovering, without_majority(evidence), without_room(evidence)].concat();
     let fired = injected(evidence).map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> = fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
-    // A fault that lay in wait is watched until it is met, also behind the last arrival: payments still come then.
+    // An armed fault is watched until it triggers, even after the last arrival, because payments
+    // still come then.
     let end_ns = windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
     let stretches = between(edges.range(..end_ns).copied().chain([end_ns]));
     let is_long =
         |time: &Range<u64>| time.end.saturating_sub(time.start) > evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let of_stretch = |stretch: Range<u64>| {
         let fault = injected(evidence).filter(|event| event.at_ns <= stretch.start).max_by_key(|event| event.at_ns)?.fault;
-        let mut felt = pauses(writes, stretch).filter(is_long).filter_map(|pause| felt(evidence, &pause));
-        Some((fault, felt.find(is_long)?))
+        let mut waits = pauses(writes, stretch).filter(is_long).filter_map(|pause| felt(evidence, &pause));
+        Some((fault, waits.find(is_long)?))
     };
     stretches.filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start))).filter_map(of_stretch).collect()
 }
@@ -41,7 +46,7 @@ fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
     evidence.faults.iter().filter(|event| event.stage == FaultStage::Injected)
 }
 
-/// While no disk has room, new orders are refused by right.
+/// The periods in which every disk is low, so that new orders are rightly rejected.
 pub(crate) fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
     let until_healed = |fired: &FaultEvent| {
         let healed = evidence.faults.iter().filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
@@ -50,7 +55,7 @@ pub(crate) fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
     injected(evidence).filter(|event| *event.kind == *FaultKind::LowDiskAll.name()).map(until_healed).collect()
 }
 
-/// From each acknowledgement to the next, the ends of `during` being taken for such.
+/// The gaps between acknowledgements. The ends of `during` count as acknowledgements.
 fn pauses(writes: &[Acknowledged], during: Range<u64>) -> impl Iterator<Item = Range<u64>> {
     let [from, to] = [during.start, during.end].map(|at_ns| writes.partition_point(|write| write.returned_ns < at_ns));
     between(once(during.start).chain(writes[from..to].iter().map(|write| write.returned_ns)).chain([during.end]))
@@ -60,7 +65,8 @@ fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Ran
     times.clone().zip(times.skip(1)).map(|(from, until)| from..until)
 }
 
-/// Of a pause, the part from when somebody wanted to write; behind the last arrival, for as long as somebody waited for an answer.
+/// The part of a stall that clients noticed. It starts when a write was first due and, after the
+/// last arrival, lasts only while a client is waiting.
 fn felt(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
     let writes = evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
     let writes = writes.filter(|call| call.ended_ns > pause.start);

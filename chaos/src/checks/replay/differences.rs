@@ -1,10 +1,10 @@
-//! The judge's model beside what was seen: the first field in which they differ.
+//! Comparison of observed records and responses with the checker's model.
 
 use crate::history::{OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer};
 use crate::model::describe;
 use crate::model::{Answer, Order, Payment, Policy, Refund};
 
-/// The first field in which what was seen is not what the model holds.
+/// The first field in which the observed order differs from the model's.
 #[must_use]
 pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<&'static str> {
     let serials = seen.serials.as_ref().map(|serials| (serials.series, serials.first_number, serials.quantity));
@@ -29,7 +29,7 @@ pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
-/// As [`order_difference`]; the refund apart.
+/// Like [`order_difference`], for a payment without its refund.
 #[must_use]
 pub fn payment_difference(name: &PaymentName, model: &Payment, seen: &PaymentSeen) -> Option<&'static str> {
     let fields = [
@@ -43,7 +43,7 @@ pub fn payment_difference(name: &PaymentName, model: &Payment, seen: &PaymentSee
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
-/// As [`order_difference`].
+/// Like [`order_difference`], for a refund.
 #[must_use]
 pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) -> Option<&'static str> {
     let settled = model.settled.as_ref().map(|(reference, settled)| (reference, settled.place, settled.at_ms));
@@ -60,7 +60,7 @@ pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) 
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
-/// As [`order_difference`].
+/// Like [`order_difference`], for a policy.
 #[must_use]
 pub fn policy_difference(version: u32, model: &Policy, seen: &PolicySeen) -> Option<&'static str> {
     let fields = [
@@ -73,7 +73,7 @@ pub fn policy_difference(version: u32, model: &Policy, seen: &PolicySeen) -> Opt
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
-/// How an answer differs from what the model says, if it does.
+/// Describes how a response differs from the model's, if it does.
 #[must_use]
 pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String> {
     let equal = match (expected, outcome) {
@@ -86,7 +86,7 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
             | (Answer::RefundSettled, WriteAnswer::RefundSettled)
             | (Answer::PolicySet, WriteAnswer::PolicySet) => true,
             (Answer::Voided { refund_idr }, WriteAnswer::Voided { refund_idr: seen }) => refund_idr == seen,
-            // (That the printed code is the stamp's, V3 says.)
+            // V3 checks the printed code.
             (Answer::Stamped { series, number }, WriteAnswer::Stamped { series: code, number: seen, .. }) => {
                 (series, number) == (code, seen)
             }
@@ -103,8 +103,9 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
         },
         _ => false,
     };
-    (!equal)
-        .then(|| format!("the log says: {}; the answer was: {}", describe::model_answer(expected), describe::outcome(outcome)))
+    (!equal).then(|| {
+        format!("the log gives: {}; the response was: {}", describe::model_answer(expected), describe::outcome(outcome))
+    })
 }
 
 #[cfg(test)]

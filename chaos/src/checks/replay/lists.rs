@@ -1,4 +1,4 @@
-//! A page of a list, beside what the model holds after the index that the page claims to be good for.
+//! Comparison of a page of a list with the model at the page's log index.
 
 use std::collections::BinaryHeap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -14,7 +14,7 @@ pub(crate) fn orders_fault(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen
         (list.states.is_empty() || list.states.contains(&order.state))
             && list.account.as_ref().is_none_or(|account| *account == order.account)
     };
-    // Where more is said to follow, no id beyond those that are shown can be missing.
+    // If more pages follow, an id above the last one on this page cannot be missing from it.
     let last = shown.iter().map(|seen| seen.order).max().filter(|_| has_more);
     let rows = last.map_or(ledger.orders.len(), |last| ledger.rows_up_to(last));
     let placed = within(&ledger.orders[..rows], list.placed, |order| order.placed_at_ms);
@@ -25,7 +25,7 @@ pub(crate) fn orders_fault(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen
     page.fault(|id| format!("order {}", order_text(*id))).or_else(|| {
         let difference = |seen: &OrderSeen| order_difference(seen.order, &ledger.orders[&seen.order], seen);
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, difference(seen)?)))?;
-        Some(format!("order {} was listed: {field} is not that of its index", order_text(seen.order)))
+        Some(format!("listed order {}: {field} differs from the ledger at the page's index", order_text(seen.order)))
     })
 }
 
@@ -37,7 +37,8 @@ pub(crate) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[Payme
             && (list.states.is_empty() || list.states.contains(&state(refund)))
     };
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
-    // Those that are owed back stand in the order of the list: a page of them alone costs no more than its length.
+    // Refunds are stored in list order, so checking a page of only those takes time proportional to
+    // its length.
     let page = if list.states.is_empty() || list.states.contains(&PaymentState::Applied) {
         let recorded = within(ledger.payments.as_slice(), list.recorded, |payment| payment.recorded_at_ms);
         let wanted = recorded.iter().filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
@@ -49,17 +50,17 @@ pub(crate) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[Payme
     };
     page.fault(|name| format!("payment {}", name.payment_id)).or_else(|| {
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, shown_payment_difference(ledger, seen)?)))?;
-        Some(format!("payment {} was listed: {field} is not that of its index", seen.payment.payment_id))
+        Some(format!("listed payment {}: {field} differs from the ledger at the page's index", seen.payment.payment_id))
     })
 }
 
-/// Of a payment that is there: it, or what is owed back for it.
+/// The first differing field of a payment or its refund. The payment must exist in the model.
 pub(crate) fn shown_payment_difference(ledger: &Ledger, seen: &PaymentSeen) -> Option<&'static str> {
     let name = &seen.payment;
     let owed = match (ledger.refunds.get(name), &seen.refund) {
         (None, None) => None,
         (Some(model), Some(seen)) => refund_difference(name, model, seen),
-        _ => Some("whether there is a refund"),
+        _ => Some("the presence of a refund"),
     };
     payment_difference(name, &ledger.payments[name], seen).or(owed)
 }
@@ -72,15 +73,15 @@ fn state(refund: Option<&Refund>) -> PaymentState {
     }
 }
 
-/// Rows stand in the order of time: those of a period.
+/// The rows within a period. Rows must be sorted by time.
 fn within<K, V>(rows: &Slice<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -> &Slice<K, V> {
     let from = rows.partition_point(|_, row| at_ms(row) < period.from_ms);
     let until = if period.until_ms == 0 { rows.len() } else { rows.partition_point(|_, row| at_ms(row) < period.until_ms) };
-    rows.get_range(from..until.max(from)).expect("within the rows")
+    rows.get_range(from..until.max(from)).expect("the range is within the rows")
 }
 
 struct Page<T> {
-    /// What the model holds behind the pages before: the first ones, one more than is shown.
+    /// The model's next records after the previous pages, up to one more than this page shows.
     wanted: Vec<T>,
     shown: Vec<T>,
     size: u32,
@@ -102,19 +103,19 @@ impl<T: Ord> Page<T> {
         Self { wanted: first.into_sorted_vec(), shown, size, has_more }
     }
 
-    /// A page has the next records in their order. The server may end one early, but not the list.
+    /// A page has the next records, in order. The server may end a page early, but not the list.
     fn fault(self, text: impl Fn(&T) -> String) -> Option<String> {
         if self.shown.len() > self.size as usize {
-            return Some(format!("a page of {} has {} records", self.size, self.shown.len()));
+            return Some(format!("a page of size {} has {} records", self.size, self.shown.len()));
         }
         if let Some((next, listed)) = self.wanted.iter().zip(&self.shown).find(|(next, listed)| next != listed) {
             return Some(format!("{} was listed where {} is next", text(listed), text(next)));
         }
         if let Some(extra) = self.shown.get(self.wanted.len()) {
-            return Some(format!("{} was listed and is none of the list's", text(extra)));
+            return Some(format!("{} was listed, but does not belong to the list", text(extra)));
         }
         let left_out = self.wanted.get(self.shown.len()).filter(|_| !self.has_more)?;
-        Some(format!("{} is of the list, and was not listed", text(left_out)))
+        Some(format!("{} belongs to the list, but was not listed", text(left_out)))
     }
 }
 

@@ -1,6 +1,8 @@
-//! The judge's model, run once over the exported log: what each command must have been answered, the sums at the indexes that
-//! samples name, what each read must have shown at the index that it claims to be good for, and what each replica must hold at its
-//! scan's. Commands with their answers go to the lots.
+//! Replay of the exported log through the checker's own model of the ledger.
+//!
+//! A single pass computes the expected response to each command and the totals at each sampled
+//! index. It also compares each read, each final scan and the watch stream with the model at the
+//! same index. The commands and their expected responses are added to the shards.
 
 pub mod differences;
 pub(super) mod lists;
@@ -22,29 +24,30 @@ use crate::model::serial_code::SerialCodes;
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use crate::util::hash::Map;
 
-/// Entries go from thread to thread when they have so many commands together.
+/// Entries are passed between threads in batches of this many commands.
 const HANDED_COMMANDS: usize = 512;
-/// Hand-overs that wait: work for the other thread while the model answers a list.
+/// The number of batches that may queue up. They keep the other thread busy while the model checks
+/// a list.
 const HANDED_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub struct Replay {
-    /// After each entry that a sample or a scan names.
+    /// The totals after each entry that a sample or a scan names.
     totals: Map<u64, LedgerTotals>,
-    /// Of V1: the scans beside the model.
+    /// The comparison of the scans with the model, which is part of V1.
     pub records: Finding,
-    /// Nodes whose scan is of an index outside the exported log.
+    /// Nodes that were scanned at an index outside the exported log.
     pub scans_beyond: Vec<u16>,
     pub reads_checked: u64,
-    /// Reads that the model contradicts: op, index, how.
+    /// Reads that contradict the model, as op, index and description.
     pub read_faults: Vec<(u64, u64, String)>,
-    /// Of these, lists of what is owed back.
+    /// The number of those reads that are pages of refunds due.
     pub wrong_refund_lists: u64,
-    /// Reads of an index beyond the exported log.
+    /// The number of reads at an index beyond the exported log.
     pub reads_beyond: u64,
 }
 
-/// An entry of the log, executed. What follows from that is done on a thread of its own.
+/// A log entry that the model has executed. A second thread processes it further.
 struct Executed {
     log_index: u64,
     term: u64,
@@ -52,7 +55,7 @@ struct Executed {
     expired: Vec<(OrderId, Expiry)>,
 }
 
-/// Entries on their way there.
+/// Sends executed entries to that thread in batches.
 struct Handed {
     to: SyncSender<Vec<Executed>>,
     entries: Vec<Executed>,
@@ -70,16 +73,17 @@ impl Handed {
 
     fn flush(&mut self) {
         self.commands = 0;
-        // Whoever takes no more has panicked, which is told when it is joined.
+        // The receiver is gone only if it panicked, which joining it reports.
         let _ = self.to.send(std::mem::take(&mut self.entries));
     }
 }
 
 impl Replay {
-    /// With what the watcher was told (V21); adds a part to the lots.
+    /// Replays the log and adds its commands to the shards. Also returns the finding for the watch
+    /// stream (V21).
     ///
     /// # Errors
-    /// What was sorted cannot be read, or what is sorted cannot be written.
+    /// The log or a temporary file cannot be read, or a temporary file cannot be written.
     pub fn run(
         evidence: &Evidence,
         parts: &mut Parts,
@@ -104,7 +108,7 @@ impl Replay {
             let entries =
                 evidence.log.read_entries().map(|entries| ahead(scope, HANDED_COMMANDS, entries, commands_in).flatten());
             let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
-            (replay, hand_out.join().expect("it does not panic"))
+            (replay, hand_out.join().expect("the thread that shards the commands does not panic"))
         });
         pieces.push(sorted?);
         Ok((replay?, watched))
@@ -152,7 +156,7 @@ impl Replay {
                 replay.check_read(&ledger, &read, codes);
             }
         }
-        // Millions of records take a second to free, which nobody need wait for.
+        // Freeing millions of records takes a second, so do it in the background.
         std::thread::spawn(move || drop(ledger));
         Ok(replay)
     }
@@ -198,16 +202,16 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-fn hand_out(executed: Executed, links: &Links, lots: &mut Sorter<Piece>) {
+fn hand_out(executed: Executed, links: &Links, shards: &mut Sorter<Piece>) {
     links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
     for (order, expiry) in executed.expired {
-        lots.put(links.of_order(order), &Piece::Expired(order, expiry));
+        shards.put(links.of_order(order), &Piece::Expired(order, expiry));
     }
     for (offset, (command, reply)) in (0..).zip(executed.commands) {
         let LoggedCommand::Client(request) = command else { continue };
         let place = Place { log_index: executed.log_index, offset };
-        let lot = links.of_request(&request).unwrap_or(0);
-        lots.put(lot, &Piece::Command(Command { place, request, reply }));
+        let shard = links.of_request(&request).unwrap_or(0);
+        shards.put(shard, &Piece::Command(Command { place, request, reply }));
     }
 }
 
@@ -216,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_of_a_join_token_takes_the_ledgers_time_on_and_a_blank_one_does_not() {
+    fn join_token_entry_advances_ledger_time_but_blank_entry_does_not() {
         let mut ledger = Ledger::default();
         assert!(execute(&mut ledger, 7, 1_000, Vec::new()).is_empty());
         assert_eq!(ledger.now_ms, 1_000);
@@ -225,13 +229,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_ahead_is_as_large_as_it_has_commands() {
+    fn read_ahead_size_is_the_command_count() {
         let commands = vec![LoggedCommand::ExpireOrders { limit: 1 }; 3];
         assert_eq!(commands_in(&Ok((1, Entry { term: 1, proposed_at_ms: 0, commands }))), 3);
     }
 
     #[test]
-    fn entries_are_handed_out_when_they_have_commands_enough_and_a_blank_one_counts_as_one() {
+    fn batches_are_sent_when_full_and_blank_entries_count_as_one() {
         let (to, taken) = sync_channel(3 * HANDED_COMMANDS);
         let mut handed = Handed { to, entries: Vec::new(), commands: 0 };
         for _ in 0..=2 * HANDED_COMMANDS {

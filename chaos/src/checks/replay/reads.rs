@@ -1,4 +1,4 @@
-//! What a read showed, beside what the model holds after the index that the read claims to be good for.
+//! Comparison of a read's response with the model at the read's log index.
 
 use super::differences::{order_difference, policy_difference, refund_difference};
 use super::lists;
@@ -11,12 +11,13 @@ pub(crate) fn fault(ledger: &Ledger, request: &Request, read: &Read, codes: &Ser
         (Request::GetOrder { order, .. }, answer) => order_fault(*order, ledger.orders.get(order), answer),
         (Request::GetPayment { payment, .. }, answer) => payment_fault(ledger, payment, answer),
         (Request::VerifySerial { code, document, .. }, answer) => {
-            // A code that is not ours: the serial checks judge what was said of it.
+            // V3 checks the response for a forged code.
             codes.read(code).and_then(|stamp| serial_fault(ledger, stamp, document.as_ref(), answer))
         }
         (Request::GetPolicy, ReadAnswer::Policy(seen)) => {
             let (version, policy) = ledger.policy();
-            policy_difference(version, &policy, seen).map(|field| format!("the policy: {field} is not that of its index"))
+            policy_difference(version, &policy, seen)
+                .map(|field| format!("the policy: {field} differs from the ledger at the read's index"))
         }
         (Request::ListRefundsDue { page_size, after, .. }, ReadAnswer::RefundsDue { refunds, next_page_token }) => {
             page_fault(ledger, *page_size, *after, refunds, !next_page_token.is_empty())
@@ -27,32 +28,33 @@ pub(crate) fn fault(ledger: &Ledger, request: &Request, read: &Read, codes: &Ser
         (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => {
             index_fault(list.as_of, read).or_else(|| lists::payments_fault(ledger, list, payments, !next_page_token.is_empty()))
         }
-        _ => Some("one thing was asked for and something else answered".into()),
+        _ => Some("the response is of a different kind than the request".into()),
     };
     fault.or_else(|| time_fault(ledger, read))
 }
 
-/// All pages of a list are of one index.
+/// All pages of a list must have the same index.
 fn index_fault(as_of: Option<u64>, read: &Read) -> Option<String> {
     let (first, shown) = (as_of?, read.read_index?);
-    (first != shown).then(|| format!("a page is of index {shown}, and the list's first page was of {first}"))
+    (first != shown).then(|| format!("a page has index {shown}, but the list's first page had index {first}"))
 }
 
-/// The ledger's time at the read's index. *Not found* is an error on the wire and carries none.
+/// Checks the ledger's time at the read's index. *Not found* is an error on the wire and carries no
+/// time.
 fn time_fault(ledger: &Ledger, read: &Read) -> Option<String> {
     let carries_none = read.answer == ReadAnswer::Absent && read.ledger_time_ms == 0;
     let (shown, is) = (read.ledger_time_ms, ledger.now_ms);
-    (!carries_none && shown != is).then(|| format!("the ledger's time was shown as {shown} and was {is}"))
+    (!carries_none && shown != is).then(|| format!("the ledger's time was reported as {shown}, but was {is}"))
 }
 
 fn order_fault(asked: OrderId, model: Option<&Order>, answer: &ReadAnswer) -> Option<String> {
     match (model, answer) {
         (None, ReadAnswer::Absent) => None,
         (Some(model), ReadAnswer::Order(seen)) => order_difference(asked, model, seen)
-            .map(|field| format!("order {}: {field} is not that of its index", order_text(asked))),
-        (Some(_), ReadAnswer::Absent) => Some("an order was not found that was there".into()),
-        (None, ReadAnswer::Order(seen)) => Some(format!("order {} was shown and was not there", order_text(seen.order))),
-        _ => Some("an order was asked for and something else answered".into()),
+            .map(|field| format!("order {}: {field} differs from the ledger at the read's index", order_text(asked))),
+        (Some(_), ReadAnswer::Absent) => Some("an existing order was not found".into()),
+        (None, ReadAnswer::Order(seen)) => Some(format!("order {} was returned, but did not exist", order_text(seen.order))),
+        _ => Some("a lookup of an order returned something else".into()),
     }
 }
 
@@ -60,13 +62,15 @@ fn payment_fault(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -> O
     match (ledger.payments.get(asked), answer) {
         (None, ReadAnswer::Absent) => None,
         (Some(_), ReadAnswer::Payment(seen)) if seen.payment != *asked => {
-            Some(format!("payment {} was shown for {}", seen.payment.payment_id, asked.payment_id))
+            Some(format!("payment {} was returned for a lookup of {}", seen.payment.payment_id, asked.payment_id))
         }
         (Some(_), ReadAnswer::Payment(seen)) => lists::shown_payment_difference(ledger, seen)
-            .map(|field| format!("payment {}: {field} is not that of its index", asked.payment_id)),
-        (Some(_), ReadAnswer::Absent) => Some("a payment was not found that was there".into()),
-        (None, ReadAnswer::Payment(seen)) => Some(format!("payment {} was shown and was not there", seen.payment.payment_id)),
-        _ => Some("a payment was asked for and something else answered".into()),
+            .map(|field| format!("payment {}: {field} differs from the ledger at the read's index", asked.payment_id)),
+        (Some(_), ReadAnswer::Absent) => Some("an existing payment was not found".into()),
+        (None, ReadAnswer::Payment(seen)) => {
+            Some(format!("payment {} was returned, but did not exist", seen.payment.payment_id))
+        }
+        _ => Some("a lookup of a payment returned something else".into()),
     }
 }
 
@@ -81,20 +85,20 @@ fn serial_fault(
     let given_out =
         series.is_some_and(|series| number.checked_sub(series.first_number).is_some_and(|at| at < series.given_out()));
     let order = match answer {
-        // Of a genuine code, V3 says that it was called forged.
+        // V3 reports a genuine code that was called forged.
         ReadAnswer::SerialForged => return None,
-        ReadAnswer::SerialUnknown if given_out => return Some(format!("{} was issued and was not shown", name())),
+        ReadAnswer::SerialUnknown if given_out => return Some(format!("{} was issued, but was reported as unknown", name())),
         ReadAnswer::SerialUnknown => return None,
         ReadAnswer::SerialIssued { order, .. }
         | ReadAnswer::SerialStamped { order, .. }
         | ReadAnswer::SerialVoided { order, .. } => order,
-        _ => return Some("a serial was asked about and something else answered".into()),
+        _ => return Some("a lookup of a serial returned something else".into()),
     };
     if !given_out {
-        return Some(format!("{} was shown as issued and was not", name()));
+        return Some(format!("{} was reported as issued, but was not", name()));
     }
     let Some((holder, issued, at)) = ledger.orders.get(order).and_then(|holder| holding(holder, code, number)) else {
-        return Some(format!("{} was shown for order {}, which does not hold it", name(), order_text(*order)));
+        return Some(format!("{} was reported for order {}, which does not hold it", name(), order_text(*order)));
     };
     let stamped = issued.documents.get(at);
     let expected = match (holder.state, holder.settled, stamped) {
@@ -109,36 +113,40 @@ fn serial_fault(
         },
         _ => ReadAnswer::SerialIssued { order: *order, issued_at_ms: issued.at_ms },
     };
-    (expected != *answer).then(|| format!("{} was {expected:?} and was shown as {answer:?}", name()))
+    (expected != *answer).then(|| format!("{} was {expected:?}, but was reported as {answer:?}", name()))
 }
 
-/// The order, its issue, and which of its stamps the number is.
+/// If the order holds the serial, returns the order, its issue and the serial's offset in its
+/// range.
 fn holding(order: &Order, code: SeriesCode, number: u64) -> Option<(&Order, &Issued, usize)> {
     let issued = order.issued.as_ref()?;
     let at = number.checked_sub(issued.first_number).filter(|at| *at < u64::from(order.quantity))?;
     (order.series == code).then_some((order, issued, usize::try_from(at).ok()?))
 }
 
-/// A page has what is due behind `after`, oldest first, and says whether more follow.
+/// A page has the refunds due after `after`, oldest first, and says whether more follow.
 fn page_fault(ledger: &Ledger, page_size: u32, after: Option<Place>, refunds: &[RefundSeen], has_more: bool) -> Option<String> {
     let behind = |place: &Place| after.is_none_or(|after| *place > after);
     let mut due = ledger.refunds_due.iter().filter(|(place, _)| behind(place));
     for seen in refunds {
         let Some((_, name)) = due.next() else {
-            return Some(format!("the refund of payment {} was listed as due and is not", seen.payment.payment_id));
+            return Some(format!("the refund of payment {} was listed as due, but is not", seen.payment.payment_id));
         };
         if *name != seen.payment {
             let (first, listed) = (&name.payment_id, &seen.payment.payment_id);
-            return Some(format!("the refund of payment {first} is due and older than that of {listed}, which was listed"));
+            return Some(format!("the refund of payment {first} is due and older than the listed refund of {listed}"));
         }
         if let Some(field) = refund_difference(name, &ledger.refunds[name], seen) {
-            return Some(format!("the refund of payment {}: {field} is not that of its index", name.payment_id));
+            return Some(format!(
+                "the refund of payment {}: {field} differs from the ledger at the read's index",
+                name.payment_id
+            ));
         }
     }
     match due.next() {
-        Some((_, name)) if !has_more => Some(format!("the refund of payment {} is due and was not listed", name.payment_id)),
-        Some(_) if refunds.is_empty() => Some("a page is empty, and more follow".into()),
-        _ if refunds.len() > page_size as usize => Some(format!("a page of {page_size} has {} refunds", refunds.len())),
+        Some((_, name)) if !has_more => Some(format!("the refund of payment {} is due, but was not listed", name.payment_id)),
+        Some(_) if refunds.is_empty() => Some("a page is empty although more refunds follow".into()),
+        _ if refunds.len() > page_size as usize => Some(format!("a page of size {page_size} has {} refunds", refunds.len())),
         _ => None,
     }
 }

@@ -1,4 +1,4 @@
-//! The records of a scan, each compared with what the model holds after the same log index.
+//! Comparison of a scan's records with the model at the same log index.
 
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
 use crate::checks::Finding;
@@ -8,8 +8,9 @@ use crate::model::{Ledger, Order, Series, order_text, series_code};
 use crate::proto::admin::{self, ScanHeader};
 use crate::util::hash::Set;
 
-/// Both ways: nothing is there that is not in the log, and nothing is in the log that is not there. Of a scan that cannot be read to
-/// its end nothing is said: it is a gap of the evidence.
+/// Compares in both directions: every scanned record is in the model, and every record of the model
+/// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
+/// in the evidence.
 pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &Links) -> Finding {
     let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
     let mut faults = Faults { finding: &mut finding, node, index: header.applied_index };
@@ -19,7 +20,7 @@ pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &m
     finding
 }
 
-/// Of one scan.
+/// Records the mismatches of one scan.
 struct Faults<'a> {
     finding: &'a mut Finding,
     node: u16,
@@ -31,25 +32,25 @@ impl Faults<'_> {
         self.finding.violated(&[], Some(self.index), || format!("node {}: {}", self.node, text()));
     }
 
-    /// Of a record of the scan. `difference`: `None` if the model has no such record.
+    /// Reports on a scanned record. `difference` is `None` if the model has no such record.
     fn scanned(&mut self, difference: Option<Option<&str>>, name: impl FnOnce() -> String) {
         match difference {
-            None => self.add(|| format!("{} is there and not in the log", name())),
-            Some(Some(field)) => self.add(|| format!("{}: {field} is not what the log makes it", name())),
+            None => self.add(|| format!("{} is in the scan, but not in the log", name())),
+            Some(Some(field)) => self.add(|| format!("{}: {field} differs from the replayed log", name())),
             Some(None) => {}
         }
     }
 
-    /// Of a record of the model.
+    /// Reports on a record of the model.
     fn modelled(&mut self, is_there: bool, name: impl FnOnce() -> String) {
         self.finding.checked += 1;
         if !is_there {
-            self.add(|| format!("{} is in the log and not there", name()));
+            self.add(|| format!("{} is in the log, but not in the scan", name()));
         }
     }
 }
 
-/// What belongs to no order: series, policies, and the time.
+/// Compares what belongs to no order: series, policies and the ledger's time.
 fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Faults) {
     let policies = || (1..).zip(&ledger.policies);
     for seen in &scan.policies {
@@ -64,22 +65,22 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     for seen in &scan.series {
         let model = series_code(&seen.series_code).and_then(|code| ledger.series.get(&code));
         if !model.is_some_and(|model| same_series(model, seen)) {
-            faults.add(|| format!("series {} is not what the log makes it", seen.series_code));
+            faults.add(|| format!("series {} differs from the replayed log", seen.series_code));
         }
     }
     if scan.series.len() != ledger.series.len() {
-        faults.add(|| format!("{} series are there, {} in the log", scan.series.len(), ledger.series.len()));
+        faults.add(|| format!("the scan has {} series, but the log has {}", scan.series.len(), ledger.series.len()));
     }
     let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
-        faults.add(|| format!("the ledger's time is {time_ms:?}, the log makes it {}", ledger.now_ms));
+        faults.add(|| format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms));
     }
 }
 
-/// Which of the model's records a scan has shown.
+/// Tracks which of the model's records the scan contains.
 struct There<'a> {
     ledger: &'a Ledger,
-    /// As they stand in the model: these are millions.
+    /// Indexed by row of the model, because there are millions.
     orders: Vec<bool>,
     payments: Vec<bool>,
     refunds: Set<PaymentName>,
@@ -94,7 +95,7 @@ impl<'a> There<'a> {
 
     fn take(&mut self, records: &[Scanned], faults: &mut Faults) {
         let Ledger { orders, payments, refunds, .. } = self.ledger;
-        // All are looked up first: a processor waits for the memory of many at once only in a short loop.
+        // Look up all rows first: the processor overlaps cache misses only in a short loop.
         let row = |record: &Scanned| match record {
             Scanned::Order(OrderSeen { order, .. }) | Scanned::Stamping(order, ..) => orders.get_index_of(order),
             Scanned::Payment(seen) => payments.get_index_of(&seen.payment),
@@ -119,7 +120,7 @@ impl<'a> There<'a> {
                 }
                 Scanned::Stamping(order, document, seen) => {
                     let model = row.and_then(|row| stampings(&orders[row]).find(|(on, _)| on == document));
-                    let difference = model.map(|(_, model)| (model != *seen).then_some("the stamp, its place or its time"));
+                    let difference = model.map(|(_, model)| (model != *seen).then_some("the serial, its position or its time"));
                     faults.scanned(difference, || stamping_name(*order));
                     self.stampings.insert((*order, *document));
                 }
@@ -159,7 +160,7 @@ fn stamping_name(id: OrderId) -> String {
     format!("a stamp of {} on a document", order_name(id))
 }
 
-/// As a scan would show them, by their documents.
+/// An order's stamps on documents, as a scan would show them.
 fn stampings(order: &Order) -> impl Iterator<Item = (Digest, StampingSeen)> {
     let numbered = order.issued.iter().flat_map(|issued| issued.documents.iter().zip(issued.first_number..));
     numbered.map(|((document, stamped), number)| {
@@ -182,7 +183,7 @@ mod tests {
     use crate::model::LoggedCommand;
 
     #[test]
-    fn each_record_that_a_scan_lacks_is_told_by_its_name() {
+    fn each_missing_record_is_named() {
         let mut ledger = ledger();
         ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
         let mut finding = Finding::default();
@@ -198,6 +199,6 @@ mod tests {
             "the refund of payment two",
         ];
         let told: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
-        assert_eq!(told, names.map(|name| format!("node 2: {name} is in the log and not there")));
+        assert_eq!(told, names.map(|name| format!("node 2: {name} is in the log, but not in the scan")));
     }
 }

@@ -1,5 +1,5 @@
-//! V21: whoever watches the ledger is told what the log makes of its commands: each event once, in order, whatever nodes died
-//! meanwhile.
+//! V21: a client that watches the ledger receives every event of the log once and in order,
+//! whichever nodes failed meanwhile.
 
 use std::path::Path;
 
@@ -9,12 +9,12 @@ use crate::history::DelimitedReader;
 use crate::model::{Answer, Log, LoggedCommand, event_of, expired};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
 
-/// Follows what was told, beside the log.
+/// Compares the recorded watch stream with the log, entry by entry.
 pub(super) struct Watch {
     told: Option<DelimitedReader<WatchLedgerResponse>>,
     next: Option<LedgerEntry>,
     finding: Finding,
-    /// The file is missing or torn: nobody knows what was told.
+    /// Set if the file is missing or torn, so that the stream's content is unknown.
     unreadable: Option<String>,
 }
 
@@ -30,7 +30,7 @@ impl Watch {
         watch
     }
 
-    /// To the next entry that something was told of, in the order in which it was told.
+    /// Advances to the next entry of the stream, and returns the previous one.
     fn step(&mut self) -> Option<LedgerEntry> {
         let before = self.next.take();
         for answer in self.told.iter_mut().flatten() {
@@ -50,13 +50,13 @@ impl Watch {
         if self.next.as_ref().is_some_and(wanted) { self.step() } else { None }
     }
 
-    /// Entries come in the order of the log.
+    /// Checks one entry. Entries must be passed in log order.
     pub(super) fn entry(&mut self, executed: &Executed) {
         let index = executed.log_index;
         let expected = events(executed);
         self.finding.checked += u64::from(!expected.is_empty());
         while let Some(early) = self.step_if(|told| told.log_index < index) {
-            let text = || "an entry was told of again, or out of order, or has no event".into();
+            let text = || "the stream delivered an entry that is repeated, out of order or has no events".into();
             self.finding.violated(&[], Some(early.log_index), text);
         }
         let told = self.step_if(|told| told.log_index == index);
@@ -64,15 +64,15 @@ impl Watch {
         let fault = match (expected.is_empty(), told) {
             (true, None) => return,
             (false, Some(_)) if is_same => return,
-            (false, Some(_)) => "the events told of the entry are not the log's",
-            (false, None) => "the entry's events were not told",
-            (true, Some(_)) => "events were told of an entry that has none",
+            (false, Some(_)) => "the stream's events for the entry differ from the log's",
+            (false, None) => "the stream skipped the entry's events",
+            (true, Some(_)) => "the stream delivered events for an entry that has none",
         };
         self.finding.violated(&[], Some(index), || fault.into());
     }
 
     pub(super) fn finish(mut self, log: &Log) -> Finding {
-        // What lies beyond the log is not compared, but it must be there whole.
+        // Entries beyond the log are not compared, but they must be readable.
         while self.step().is_some() {}
         if let Some(cause) = self.unreadable {
             let mut unknown = Finding::of(Invariant::WatchStream);
@@ -82,7 +82,7 @@ impl Watch {
         if let Some(hole) = &log.hole {
             self.finding.unsure(hole.clone());
         }
-        self.finding.unsure_if_empty("the log has no event")
+        self.finding.unsure_if_empty("the log has no events")
     }
 }
 

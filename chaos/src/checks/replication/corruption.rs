@@ -1,10 +1,13 @@
-//! V19: a damaged replica says so and ends; and no replica refuses what nobody damaged. (Of replicas whose disks were lost,
-//! [`super::lost_disks`].)
+//! V19: a corrupted replica reports the corruption and exits, and no replica rejects intact data.
+//! [`super::lost_disks`] covers replicas that lost their disk.
 //!
-//! A node that finds its data damaged ends with an exit code of its own. Until it has read what is damaged it takes part as before, so it
-//! must have what it had: who votes by a shorter log, or has forgotten its vote, votes with damaged data. What it answered is held to
-//! everything else that is judged here: V2, V11 and V13 would name it. A node that is started with what is another's ends, too, with
-//! the code for that; and so does one whose disk fails.
+//! A node that finds corruption exits with a dedicated code. Until it reads the corrupted part it
+//! takes part as before, so it must still have its state: a node that votes with a shorter log, or
+//! has forgotten its vote, is voting with corrupted data. Its responses are subject to all other
+//! checks, so V2, V11 and V13 would report wrong ones.
+//!
+//! A node that is started with another node's id or data also exits with a dedicated code, and so
+//! does a node whose disk fails.
 
 use std::ops::RangeInclusive;
 
@@ -14,17 +17,18 @@ use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
 use crate::scenario::{FaultKind, Hurt};
 use crate::util::stats::MS;
 
-/// The protocol's own exit codes (`cluster-config/README.md`): what is on the disk is damaged, or does not fit together.
+/// The node's exit codes (`docs/cli.md`) for data that is corrupted, and for data that does not
+/// belong to the node.
 const CORRUPT: i32 = 21;
 const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.
 const STORAGE_IO: i32 = 20;
-/// What was under way when a write failed is over after so long.
+/// The time within which work that was in flight when a write failed has finished.
 const UNDER_WAY_NS: u64 = 3_000 * MS;
-/// Somebody killed it.
+/// The signal of a kill from outside the process.
 pub(crate) const SIGKILL: i32 = 9;
-/// What a node knew to be committed so long before it was killed is in its log: a follower hears that from the leader, and may be told
-/// before it has written the entry itself.
+/// An entry that a node knew to be committed this long before it was killed is in its log. The
+/// margin exists because a follower may learn the commit index before it has written the entry.
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 
 pub(crate) fn finding() -> Finding {
@@ -45,7 +49,9 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
         if let Some((number, ..)) = mistaken.iter().find(is_then) {
             if code != Some(UNUSABLE) {
                 finding.violated(&[], None, || {
-                    format!("fault {number}: node {node} was started on a wrong disk or id and did not end with {UNUSABLE}")
+                    format!(
+                        "fault {number}: node {node} was started with a wrong disk or id, but did not exit with code {UNUSABLE}"
+                    )
                 });
             }
             continue;
@@ -53,19 +59,17 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
         match (damaged.iter().find(is_then), code, signal) {
             (Some(_), Some(CORRUPT), _) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
-                finding.unsure(format!(
-                    "fault {number}: node {node} was killed by somebody before it could say that it is damaged"
-                ));
+                finding.unsure(format!("fault {number}: node {node} was killed before it could report the corruption"));
             }
             (Some((number, ..)), ..) => {
                 let how = code.map_or_else(|| format!("signal {}", signal.unwrap_or(0)), |code| format!("exit code {code}"));
                 finding.violated(&[], None, || {
-                    format!("fault {number}: node {node} was damaged and ended with {how}, not {CORRUPT}")
+                    format!("fault {number}: node {node} was corrupted and ended with {how}, not exit code {CORRUPT}")
                 });
             }
             (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
                 finding.violated(&[], None, || {
-                    format!("node {node} refused its data with exit code {code}, and nobody had damaged it")
+                    format!("node {node} rejected its data with exit code {code}, but no fault had corrupted it")
                 });
             }
             (None, ..) => {}
@@ -82,15 +86,15 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// Of a run that was stopped: what nodes said by their own exit codes.
+/// For a run that was stopped early: the violations that the nodes' exit codes alone prove.
 #[must_use]
 pub fn proved_by_exits(evidence: &Evidence) -> Finding {
     let (faults, processes) = (evidence.faults.clone(), evidence.processes.clone());
     damage_is_told(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
 }
 
-/// A tool that is stopped during a fault ends its node, and takes away the backup that it was wrongly started on: neither is the
-/// node's doing.
+/// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
+/// node, and removes the backup that it was wrongly started on. Neither is the node's failure.
 fn may_be_teardown(event: &ProcessEvent, damaged: &[Damaged], mistaken: &[Damaged]) -> bool {
     let is_cut_short =
         |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
@@ -98,7 +102,8 @@ fn may_be_teardown(event: &ProcessEvent, damaged: &[Damaged], mistaken: &[Damage
     (was_told_to && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
-/// The end of the process that the fault hit; or the start of the next, if it ended before the fault was written down.
+/// The exit of the process that the fault hit, or the start of the next process if it exited before
+/// the fault was recorded.
 fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &Damaged) -> Option<&'a ProcessEvent> {
     evidence
         .processes
@@ -111,16 +116,16 @@ fn ends_for_its_disk(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) 
     let Some(ProcessStep::Exited { code: Some(code), .. }) = end_of_process(evidence, hit).map(|event| event.step) else {
         return;
     };
-    // A signal or a clean stop may be somebody else's doing; a refusal of its data is told already.
+    // A signal or a clean stop may have an outside cause. Rejected data has already been reported.
     if !matches!(code, 0 | STORAGE_IO | CORRUPT | UNUSABLE) {
         finding.violated(&[], None, || {
-            format!("fault {number}: node {node} could not write to its disk and ended with exit code {code}, not {STORAGE_IO}")
+            format!("fault {number}: node {node} could not write to its disk and exited with code {code}, not {STORAGE_IO}")
         });
     }
 }
 
-/// It applied what came into its log after the disk had failed, and did so again well after that. Once proves nothing: a node that
-/// was idle or held up learns of the failure by that very write.
+/// Reports a node that applied new entries after its disk had failed, and did so again much later.
+/// Once proves nothing: an idle or delayed node learns of the failure from that very write.
 fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
     let (number, node, times) = hit;
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
@@ -134,7 +139,7 @@ fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
     if let Some((_, index)) = goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns)) {
         finding.checked += 1;
         finding.violated(&[], Some(index), || {
-            format!("fault {number}: node {node} went on applying new entries, up to {index}, long after its disk had failed")
+            format!("fault {number}: node {node} kept applying new entries, up to {index}, long after its disk had failed")
         });
     }
 }
@@ -153,8 +158,8 @@ fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding
             let had = before.map(|before| (before.term, before.voted_for));
             finding.violated(&[], Some(last_log_index), || {
                 format!(
-                    "fault {number}: node {node} was damaged, and takes part with a vote for {voted_for} in term {term} and a log up to \
-                     {last_log_index}; before, term and vote were {had:?}, and {committed} was committed"
+"fault {number}: corrupted node {node} takes part with a vote for {voted_for} in term {term} and a log up to \
+                     {last_log_index}; its earlier term and vote were {had:?}, and {committed} was committed"
                 )
             });
             // Once is enough.
@@ -164,7 +169,8 @@ fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding
     }
 }
 
-/// Number of the fault, node, and from when to when its files were damaged, or not its own.
+/// A fault's number, its node, and the period in which the node's files were corrupted or not its
+/// own.
 type Damaged = (u32, u16, RangeInclusive<u64>);
 
 fn times_of(evidence: &Evidence, hurt: Hurt) -> Vec<Damaged> {
@@ -191,7 +197,8 @@ mod tests {
         FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Follower, term: 1 }
     }
 
-    /// Broken and unsure: node 2 is damaged from 10 to 20, and another node ends.
+    /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
+    /// exits.
     fn judge(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> (u64, usize) {
         const FLIP: &str = "flip-log-follower";
         let faults = vec![
@@ -209,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_started_with_what_is_anothers_refuses_it() {
+    fn node_with_a_wrong_id_exits_as_unusable() {
         for (code, signal, violations) in [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
             let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
@@ -218,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_damaged_and_takes_part_has_its_vote_and_its_log() {
+    fn corrupted_node_keeps_its_vote_and_log() {
         let says = |at_ms: u64, term, voted_for, last_log_index| StatusSample {
             at_ns: at_ms * MS,
             node: 2,
@@ -236,20 +243,20 @@ mod tests {
             // What was committed last may not have been written yet when it was killed.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
             let finding = damage_is_told(&Evidence { faults, statuses, ..Evidence::default() });
-            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };
         assert_eq!([says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken), [0; 3]);
         assert_eq!(broken(says(5_500, 7, 3, 99)), 1, "it forgot an entry");
         assert_eq!(broken(says(5_500, 7, 2, 120)), 1, "it voted again");
         assert_eq!(broken(says(5_500, 6, 3, 120)), 1, "it is in a term that was over");
-        assert_eq!(broken(says(5_000, 6, 3, 120)), 1, "from the moment of the damage");
+        assert_eq!(broken(says(5_000, 6, 3, 120)), 1, "from the moment of the corruption");
         assert_eq!(broken(StatusSample { role: NodeRole::Shutdown, ..says(5_500, 6, 2, 0) }), 0, "it takes no part");
-        assert_eq!(broken(says(6_500, 7, 3, 99)), 0, "it was mended");
+        assert_eq!(broken(says(6_500, 7, 3, 99)), 0, "it was repaired");
     }
 
     #[test]
-    fn a_damaged_node_ends_as_such_and_no_other_does() {
+    fn only_a_corrupted_node_exits_as_corrupt() {
         for (node, at_ns, code, signal, expected) in [
             (2, 15, Some(CORRUPT), None, (0, 0)),
             (2, 10, Some(CORRUPT), None, (0, 0)),
@@ -270,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_teardown_of_a_stopped_run_proves_nothing() {
+    fn teardown_of_a_stopped_run_proves_nothing() {
         for (kind, code, signal, violations) in [
             ("wrong-id-follower", None, Some(SIGKILL), 0),
             ("old-disk-follower", Some(STORAGE_IO), None, 0),
@@ -287,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_history_excuses_an_end_only_during_a_fault_that_it_cuts_short() {
+    fn truncated_history_excuses_exits_only_during_an_open_fault() {
         for kind in ["flip-log-follower", "wrong-id-follower"] {
             for (history_is_cut, is_healed, violations) in [(true, false, 0), (true, true, 1), (false, false, 1)] {
                 let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
@@ -301,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_node_of_a_stopped_run_is_held_to_the_code_for_that() {
+    fn stopped_run_still_requires_the_corruption_code() {
         for (code, violations) in [(CORRUPT, 0), (101, 1)] {
             let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
             let step = ProcessStep::Exited { code: Some(code), signal: None };
@@ -315,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_start_that_was_cut_short_excuses_no_other_node_and_no_earlier_end() {
+    fn open_wrong_start_excuses_no_other_node_or_earlier_exit() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
             let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(CORRUPT), signal: None } }];
@@ -324,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn who_ends_on_a_failed_or_full_disk_ends_with_the_code_for_that() {
+    fn failed_or_full_disk_exits_with_the_io_code() {
         for kind in ["fail-disk-follower", "fill-disk-follower"] {
             for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
@@ -336,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_disk_is_not_blamed_for_the_end_of_another_node_or_an_earlier_one() {
+    fn failed_disk_is_not_blamed_for_unrelated_exits() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
             let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(101), signal: None } }];
@@ -345,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_goes_on_applying_long_after_its_disk_failed() {
+    fn node_stops_applying_after_its_disk_fails() {
         const SECOND: u64 = 1_000 * MS;
         let broken = |kind: &str, applies_until_s: u64, restart_s: u64| {
             let says = |at_s: u64| {
@@ -362,12 +369,12 @@ mod tests {
             let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
             let statuses = (0..10).map(says).collect();
             let finding = damage_is_told(&Evidence { faults, processes, statuses, ..Evidence::default() });
-            assert!(finding.checked >= finding.violations, "what is told was looked at");
+            assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };
         assert_eq!(broken("fail-disk-follower", 10, 11), 1);
-        assert_eq!(broken("fail-disk-follower", 5, 11), 0, "it may have been under way");
+        assert_eq!(broken("fail-disk-follower", 5, 11), 0, "the entries may have been in flight");
         assert_eq!(broken("fail-disk-follower", 10, 2), 0, "another process, on a disk that works");
-        assert_eq!(broken("fill-disk-follower", 10, 11), 0, "it lives on what it took before");
+        assert_eq!(broken("fill-disk-follower", 10, 11), 0, "it uses space that it allocated earlier");
     }
 }

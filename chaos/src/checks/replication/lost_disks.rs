@@ -1,5 +1,6 @@
-//! V19, of disks that were lost: who has forgotten what it voted for and acknowledged takes no part as who it was. It comes back as
-//! another member, first without a vote, and has one at the end. (That it then holds what the others hold is V13's.)
+//! V19 for lost disks: a node that has forgotten its votes and acknowledgements never takes part
+//! under its old id. It rejoins as a new member, first as a learner, and is a voter at the end. V13
+//! checks that it then holds the same data as the others.
 
 use std::collections::BTreeSet;
 
@@ -12,20 +13,20 @@ use crate::scenario::{FaultKind, Hurt};
 struct Loss {
     fault: u32,
     node: u16,
-    /// Its node was killed, and then its disk was emptied.
+    /// When its node was killed and the disk wiped.
     lost_ns: u64,
-    /// From then on, there is a process again, which began with an empty disk. (What was heard of the one before may be told after its end,
-    /// never after this.)
+    /// When the next process started, with an empty disk. A status of the previous process may be
+    /// recorded after its exit, but never after this.
     started_ns: u64,
-    /// It was seen to take no part.
+    /// When the node was seen to refuse to take part.
     refused_ns: Option<u64>,
 }
 
-/// In the order of time.
+/// The lost disks of a run, sorted by time.
 pub(crate) struct Losses(Vec<Loss>);
 
 impl Losses {
-    /// Those after which there was a process again.
+    /// Includes only losses after which the node was started again.
     pub(crate) fn of(evidence: &Evidence) -> Self {
         let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == Hurt::LosesDisks);
         let steps = |stage| evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind));
@@ -40,7 +41,7 @@ impl Losses {
         Self(losses.collect())
     }
 
-    /// Two samples of one node, of which the later is of an empty disk, or of what was made on it.
+    /// Whether a node restarted with an empty disk between two of its samples.
     pub(crate) fn lie_between(&self, before: &StatusSample, after: &StatusSample) -> bool {
         let is_between = |loss: &Loss| before.at_ns < loss.started_ns && loss.started_ns <= after.at_ns;
         self.0.iter().any(|loss| loss.node == after.node && is_between(loss))
@@ -56,7 +57,10 @@ pub fn lost_disks_come_back_anew(evidence: &Evidence) -> Finding {
         let until_ns = next.map(|other| other.lost_ns).min().unwrap_or(u64::MAX);
         let before = || evidence.statuses.iter().filter(|sample| sample.at_ns < loss.started_ns);
         let Some(old) = before().rfind(|sample| sample.node == loss.node).map(StatusSample::member) else {
-            finding.unsure(format!("fault {}: nobody knows who node {} was before it lost its disk", loss.fault, loss.node));
+            finding.unsure(format!(
+                "fault {}: the member id of node {} before it lost its disk is unknown",
+                loss.fault, loss.node
+            ));
             continue;
         };
         let spent: BTreeSet<u64> = before().map(StatusSample::member).collect();
@@ -68,10 +72,11 @@ pub fn lost_disks_come_back_anew(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// `spent`: ids that members had before. `its_own`: what the node said of itself since.
+/// `spent` holds the ids that members had before. `its_own` holds the node's statuses since its
+/// restart.
 fn comes_back_anew(evidence: &Evidence, loss: &Loss, spent: &BTreeSet<u64>, its_own: &[&StatusSample], finding: &mut Finding) {
     let (fault, node) = (loss.fault, loss.node);
-    let mut told = |sample: &StatusSample, text: String| {
+    let mut report = |sample: &StatusSample, text: String| {
         finding.violated(&[], Some(sample.applied_index), || format!("fault {fault}: node {node} lost its disk, and {text}"));
     };
     let mut checked = 0;
@@ -82,9 +87,12 @@ fn comes_back_anew(evidence: &Evidence, loss: &Loss, spent: &BTreeSet<u64>, its_
         has_been_learner |= role == NodeRole::Learner;
         if spent.contains(&member) && (role.takes_part() || (sample.voted_for != 0 && sample.term > 0)) {
             let (term, voted_for) = (sample.term, sample.voted_for);
-            told(sample, format!("is a {} as member {member} again, in term {term} with a vote for {voted_for}", role.name()));
+            report(
+                sample,
+                format!("is a {} as member {member} again, in term {term} with a vote for {voted_for}", role.name()),
+            );
         } else if role.has_vote() && !has_been_learner {
-            told(sample, format!("has a vote as member {member}, without having been a learner"));
+            report(sample, format!("is a voter as member {member} without having been a learner"));
             // Once is enough.
             has_been_learner = true;
         }
@@ -93,17 +101,19 @@ fn comes_back_anew(evidence: &Evidence, loss: &Loss, spent: &BTreeSet<u64>, its_
     match its_own.last() {
         Some(last) if last.role.has_vote() => {}
         _ if evidence.history_is_cut => {
-            finding.unsure(format!("fault {fault}: the history ends before node {node} had a vote again"));
+            finding.unsure(format!("fault {fault}: the history ends before node {node} was a voter again"));
         }
         last => {
-            let role = last.map_or("silent", |last| last.role.name());
-            finding.violated(&[], None, || format!("fault {fault}: node {node} lost its disk, and at the end it is {role}"));
+            let role = last.map_or("unresponsive", |last| last.role.name());
+            finding.violated(&[], None, || {
+                format!("fault {fault}: node {node} lost its disk, and its final state is {role}, not voter")
+            });
         }
     }
 }
 
-/// Once it was seen to take no part, no term begins any more in which it leads, or somebody votes for it. (One for which it had asked
-/// before it was killed has begun by then.)
+/// Once the node has refused to take part, the old id neither leads nor gets a vote in any new
+/// term. An election that it started before it was killed has begun by then.
 fn nobody_hears_the_old_one(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut Finding) {
     let Some(refused_ns) = loss.refused_ns else { return };
     let before = evidence.statuses.iter().filter(|sample| sample.at_ns < refused_ns);
@@ -113,7 +123,7 @@ fn nobody_hears_the_old_one(evidence: &Evidence, loss: &Loss, old: u64, finding:
         if sample.leader == old || sample.voted_for == old {
             let (fault, by, term) = (loss.fault, sample.node, sample.term);
             finding.violated(&[], Some(sample.applied_index), || {
-                format!("fault {fault}: member {old} lost its disk, and node {by} takes it for the leader of term {term}, or votes for it")
+                format!("fault {fault}: member {old} lost its disk, but node {by} follows it or votes for it in term {term}")
             });
         }
     }
@@ -124,7 +134,7 @@ mod tests {
     use super::*;
     use crate::history::{Appended, FaultEvent, ProcessEvent};
 
-    /// What node 3 says at a moment: as which member, in which role, in which term.
+    /// A status of node 3.
     fn says(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
         StatusSample { at_ns, node: 3, role, term, member: Appended(member), ..StatusSample::default() }
     }
@@ -166,20 +176,20 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_comes_back_as_another_and_has_a_vote_at_the_end_has_done_right() {
+    fn wiped_node_rejoins_with_new_id_and_becomes_voter() {
         let finding = lost_disks_come_back_anew(&lost(&as_it_should(), &[leads(500, 6)]));
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 0), "{:?}", finding.shown);
         assert_eq!(finding.checked, 5, "four samples of its own, and one of a later term");
     }
 
     #[test]
-    fn what_was_heard_of_the_process_before_is_not_held_against_the_one_after() {
+    fn late_status_of_the_old_process_is_ignored() {
         let late = says(140, 3, NodeRole::Follower, 5);
         assert_eq!(lost_disks_come_back_anew(&lost(&[vec![late], as_it_should()].concat(), &[])).violations, 0);
     }
 
     #[test]
-    fn each_way_not_to_come_back_anew_is_told() {
+    fn each_wrong_way_to_rejoin_is_reported() {
         let with = |at: usize, sample: StatusSample| {
             let mut its_own = as_it_should();
             its_own[at] = sample;
@@ -191,8 +201,8 @@ mod tests {
             (with(0, voted), "with a vote for 1"),
             (with(2, says(320, 1, NodeRole::Learner, 5)), "is a learner as member 1 again"),
             (with(2, says(320, 4, NodeRole::Follower, 5)), "without having been a learner"),
-            (with(3, says(400, 4, NodeRole::Learner, 5)), "at the end it is learner"),
-            (Vec::new(), "at the end it is silent"),
+            (with(3, says(400, 4, NodeRole::Learner, 5)), "its final state is learner"),
+            (Vec::new(), "its final state is unresponsive"),
         ] {
             let finding = lost_disks_come_back_anew(&lost(&its_own, &[]));
             assert_eq!(finding.violations, 1, "{told}: {:?}", finding.shown);
@@ -201,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_id_that_leads_or_is_voted_for_in_a_later_term_is_told() {
+    fn old_id_must_not_lead_or_get_votes_in_later_terms() {
         let follows = |term, leader, voted_for| StatusSample { leader, voted_for, ..leads(500, term) };
         let violations = |sample| lost_disks_come_back_anew(&lost(&as_it_should(), &[sample])).violations;
         assert_eq!([violations(follows(6, 3, 1)), violations(follows(6, 0, 3))], [1, 1]);
@@ -210,21 +220,21 @@ mod tests {
     }
 
     #[test]
-    fn a_run_in_which_no_disk_is_lost_shows_nothing() {
+    fn run_without_lost_disks_checks_nothing() {
         let mut evidence = lost(&as_it_should(), &[]);
         evidence.faults.clear();
         assert_eq!(lost_disks_come_back_anew(&evidence).checked, 0);
     }
 
     #[test]
-    fn a_history_that_ends_too_early_says_nothing_of_the_vote() {
+    fn truncated_history_is_inconclusive_about_promotion() {
         let evidence = Evidence { history_is_cut: true, ..lost(&as_it_should()[..3], &[]) };
         let finding = lost_disks_come_back_anew(&evidence);
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 1));
     }
 
     #[test]
-    fn the_empty_disk_begins_with_the_next_start_of_its_own_node() {
+    fn loss_takes_effect_at_the_nodes_next_start() {
         let mut evidence = lost(&[says(150, 4, NodeRole::Learner, 5), says(400, 4, NodeRole::Follower, 5)], &[]);
         evidence.processes.insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
         assert_eq!(lost_disks_come_back_anew(&evidence).violations, 0);
@@ -235,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_term_without_a_vote_and_a_vote_without_a_term_are_no_votes() {
+    fn vote_needs_both_a_term_and_a_candidate() {
         for (term, voted_for) in [(5, 0), (0, 3)] {
             let mut its_own = as_it_should();
             (its_own[0].term, its_own[0].voted_for) = (term, voted_for);
@@ -244,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_after_a_second_loss_does_not_count_for_the_first() {
+    fn promotion_after_a_second_loss_does_not_count_for_the_first() {
         let its_own =
             [says(160, 4, NodeRole::Learner, 5), says(320, 5, NodeRole::Learner, 5), says(400, 5, NodeRole::Follower, 5)];
         let mut evidence = lost(&its_own, &[]);

@@ -1,6 +1,11 @@
-//! V16: what Raft promises, over every sample: one leader a term; a node's term, vote and snapshot never go back, commit, applied
-//! and purged only over a restart; purged ≤ snapshot ≤ applied ≤ committed ≤ last. Committed entries never change, as far
-//! as the exported log shows an entry more than once; where it does not, the digests of V13 speak for the entries.
+//! V16: Raft's safety properties, checked on every status sample.
+//!
+//! - A term has one leader.
+//! - A node's term, vote and snapshot never go back. Its committed, applied and purged indexes go
+//!   back only across a restart.
+//! - purged ≤ snapshot ≤ applied ≤ committed ≤ last.
+//! - Committed entries never change. This is checked where an entry was exported more than once;
+//!   elsewhere the digests of V13 cover it.
 
 use crate::util::hash::Map;
 
@@ -21,9 +26,9 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     for sample in &evidence.statuses {
         finding.checked += 1;
         in_order(sample, &mut finding);
-        // What it had is gone with its disk; what it may not do without it, V19 says.
-        let has_what_it_had = |before: &&StatusSample| !losses.lie_between(before, sample);
-        if let Some(before) = before.insert(sample.node, sample).filter(has_what_it_had) {
+        // A node's state is lost with its disk. V19 checks what it may do afterwards.
+        let kept_its_disk = |before: &&StatusSample| !losses.lie_between(before, sample);
+        if let Some(before) = before.insert(sample.node, sample).filter(kept_its_disk) {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
             let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns);
@@ -47,7 +52,7 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// Of each node, in the order of time.
+/// The start and exit times of each node, sorted.
 fn starts_and_exits(events: &[ProcessEvent]) -> Map<u16, Vec<u64>> {
     let mut of_nodes: Map<u16, Vec<u64>> = Map::default();
     for event in events.iter().filter(|event| event.step != ProcessStep::Ready) {
@@ -80,13 +85,16 @@ fn in_order(sample: &StatusSample, finding: &mut Finding) {
     let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
     if !order.is_sorted() {
         finding.violated(&[], Some(applied_index), || {
-            format!("node {}: purged, snapshot, applied, committed, last are {order:?}", sample.node)
+            format!(
+                "node {}: the purged, snapshot, applied, committed and last indexes are out of order: {order:?}",
+                sample.node
+            )
         });
     }
 }
 
-/// A restart may set back what is kept in memory, or replayed (committed, applied), or written without waiting for it (purged). A
-/// term, a vote and a snapshot are on the disk before anybody is told.
+/// A restart may set back state that is kept in memory or replayed (committed, applied), or written
+/// without a sync (purged). A term, a vote and a snapshot are on disk before they are reported.
 fn never_back(before: &StatusSample, after: &StatusSample, restarted: bool, finding: &mut Finding) {
     let node = after.node;
     let mut must_not_fall =
@@ -103,18 +111,19 @@ fn never_back(before: &StatusSample, after: &StatusSample, restarted: bool, find
     }
     if is_second_vote(before, after) {
         finding.violated(&[], None, || {
-            format!("node {node}: in term {} it voted for {} and for {}", after.term, before.voted_for, after.voted_for)
+            format!("node {node}: in term {} it voted both for {} and for {}", after.term, before.voted_for, after.voted_for)
         });
     }
 }
 
-/// A node that voted for a loser takes over the vote of the term's leader when it hears of it; any other change within a term is one.
+/// A node that voted for a losing candidate adopts the vote for the term's leader when it learns of
+/// it. Any other change within a term is a second vote.
 pub(crate) fn is_second_vote(before: &StatusSample, after: &StatusSample) -> bool {
     let took_over = after.voted_for != 0 && after.voted_for == after.leader;
     before.term == after.term && before.voted_for != 0 && after.voted_for != before.voted_for && !took_over
 }
 
-/// Who answers a first execution leads in the term of its entry, or in a later one.
+/// A node that responds to a write leads in the term of the write's entry, or in a later one.
 #[must_use]
 pub fn terms_of_answers(case: &Case) -> Finding {
     let mut finding = finding();
@@ -126,7 +135,7 @@ pub fn terms_of_answers(case: &Case) -> Finding {
             finding.checked += 1;
             if receipt.term < entry.term {
                 finding.violated(&[op.id()], Some(receipt.place.log_index), || {
-                    format!("answered in term {}, and its entry is of term {}", receipt.term, entry.term)
+                    format!("the response has term {}, but its entry has term {}", receipt.term, entry.term)
                 });
             }
         }
@@ -145,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_changes_within_a_term_only_to_its_leader() {
+    fn vote_changes_within_a_term_only_to_its_leader() {
         let rows = [
             (sample(3, 2, 0), sample(3, 1, 1), 0),
             (sample(3, 2, 0), sample(3, 1, 0), 1),
@@ -161,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_is_known_by_its_members_id_and_not_by_its_node() {
+    fn leader_is_identified_by_member_id() {
         let leads = StatusSample { role: NodeRole::Leader, member: Appended(4), ..sample(3, 4, 4) };
         let violations = |leader| {
             let statuses = vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
@@ -173,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_back_with_a_lost_disk_does_so_from_its_next_start_on() {
+    fn lost_disk_resets_state_from_the_next_start() {
         let (lost, start) = (100, 150);
         let kind = FaultKind::LoseDiskFollower.name().into();
         let (stage, role) = (FaultStage::Injected, NodeRole::Follower);
@@ -186,13 +195,13 @@ mod tests {
             raft_invariants(&Evidence { faults, processes, statuses, ..Evidence::default() }).violations
         };
         assert_eq!(violations(&[(50, 3), (160, 0), (200, 3)]), 0);
-        assert_eq!(violations(&[(50, 3), (120, 3), (160, 0)]), 0, "heard before it was killed, told after");
-        assert_eq!(violations(&[(50, 3), (160, 0), (200, 3), (210, 2)]), 1, "what it has now it may not lose");
+        assert_eq!(violations(&[(50, 3), (120, 3), (160, 0)]), 0, "sampled before the kill and recorded after it");
+        assert_eq!(violations(&[(50, 3), (160, 0), (200, 3), (210, 2)]), 1, "it must not lose its new state");
         assert_eq!(violations(&[(50, 3), (120, 2)]), 1);
     }
 
     #[test]
-    fn over_a_restart_a_purge_may_be_forgotten_and_a_snapshot_may_not() {
+    fn restart_may_forget_a_purge_but_not_a_snapshot() {
         let at = |snapshot_index, purged_index| StatusSample { snapshot_index, purged_index, ..sample(3, 1, 1) };
         for (after, restarted, violations) in
             [(at(6, 5), false, 0), (at(6, 3), false, 1), (at(6, 3), true, 0), (at(5, 4), false, 1), (at(5, 4), true, 1)]
@@ -204,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn indexes_stand_in_their_order() {
+    fn indexes_are_ordered() {
         let mut sample = StatusSample {
             purged_index: 1,
             snapshot_index: 2,
@@ -225,13 +234,13 @@ mod tests {
     }
 
     #[test]
-    fn a_term_has_one_leader_whoever_tells_of_it() {
+    fn all_nodes_report_one_leader_per_term() {
         let led = |node, role, term, leader| StatusSample { node, role, term, leader, ..StatusSample::default() };
         use NodeRole::{Candidate, Follower, Leader};
         for (one, two, violations) in [
             (led(1, Leader, 3, 1), led(2, Follower, 3, 1), 0),
             (led(1, Leader, 3, 1), led(2, Follower, 3, 2), 1),
-            // Who leads says so of itself, whatever else it tells.
+            // A node in the leader role counts as the leader, whatever its leader field says.
             (led(1, Leader, 3, 0), led(2, Leader, 3, 0), 1),
             (led(1, Leader, 3, 1), led(2, Leader, 4, 2), 0),
             (led(1, Leader, 3, 1), led(2, Follower, 3, 0), 0),
@@ -244,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_applied_goes_back_only_between_two_samples_with_a_restart() {
+    fn applied_index_goes_back_only_across_a_restart() {
         let at = |at_ns, applied_index| StatusSample {
             at_ns,
             applied_index,
@@ -271,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_sample_nothing_is_known_of_raft() {
+    fn run_without_samples_is_inconclusive() {
         let log_of = |compared| {
             let mut evidence = Evidence::default();
             evidence.log.compared = compared;

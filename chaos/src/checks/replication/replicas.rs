@@ -1,4 +1,5 @@
-//! V13: replicas have the same digest at the same index, and their records are what their digests say.
+//! V13: replicas have the same digest at the same index, and each replica's records match its
+//! digest.
 
 use crate::util::hash::{Map, Set};
 
@@ -35,7 +36,7 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         let header = &scan.header;
         if header.digest != header.scanned_digest {
             finding.violated(&[], Some(header.applied_index), || {
-                format!("node {node} keeps digest {} and its records have {}", header.digest, header.scanned_digest)
+                format!("node {node} stores digest {}, but its records hash to {}", header.digest, header.scanned_digest)
             });
         }
         let other = evidence.scans.iter().find(|(_, other)| other.header.applied_index == header.applied_index);
@@ -47,17 +48,17 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
     }
     let alone: Vec<u16> = evidence.facts.nodes.iter().copied().filter(|node| !compared.contains(node)).collect();
     if !alone.is_empty() && evidence.facts.nodes.len() > 1 {
-        finding.unsure(format!("no digest was seen beside another node's, of nodes {alone:?}"));
+        finding.unsure(format!("no digest of nodes {alone:?} could be compared with another node's"));
     }
     left_out(evidence, &mut finding);
     finding
 }
 
-/// A node has a digest for each index that it applied: what the others cannot be compared with, they may differ in.
+/// A node must have a digest for each index that it applied. A missing one could hide a divergence.
 fn left_out(evidence: &Evidence, finding: &mut Finding) {
     for (node, index, _) in evidence.digests.iter().filter(|(.., digest)| digest.is_empty()) {
         finding
-            .violated(&[], Some(*index), || format!("node {node} has digests before and behind index {index}, and none of it"));
+            .violated(&[], Some(*index), || format!("node {node} has digests before and after index {index}, but none for it"));
     }
 }
 
@@ -72,7 +73,7 @@ mod tests {
         StatusSample { node, applied_index, digest: digest.into(), ..StatusSample::default() }
     }
 
-    /// What is looked at, broken, and unsure.
+    /// Counts checks, violations and inconclusive reasons.
     fn judged(statuses: Vec<StatusSample>, scans: &[Scan], nodes: &[u16]) -> (u64, u64, usize) {
         let scans = scans.iter().map(|scan| (scan.kept_as, scan.clone())).collect();
         let facts = RunFacts { nodes: nodes.to_vec(), ..RunFacts::default() };
@@ -87,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_show_the_same_digest_at_the_same_index() {
+    fn digests_match_at_the_same_index() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine")];
         let with = |statuses| judged(statuses, &scans, &[1, 2]);
         assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "five"), sample(1, 6, "six")]), (7, 0, 0));
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replicas_records_are_what_its_digest_says_and_what_the_others_hold() {
+    fn records_match_the_digest_and_other_replicas() {
         let mut changed = scanned(2, 9, "nine");
         changed.header.scanned_digest = "other".into();
         assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), changed], &[1, 2]).1, 1);
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_shows_no_digest_is_not_taken_for_one_that_agrees() {
+    fn missing_digest_is_not_agreement() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine"), scanned(3, 9, "")];
         assert_eq!(judged(vec![], &scans, &[1, 2, 3]), (5, 0, 1));
         let digests = vec![(1, 4, "four".into()), (2, 4, "".into())];
@@ -119,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_seen_of_one_node_alone_says_nothing_of_two() {
+    fn digests_without_a_common_index_are_inconclusive() {
         assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), scanned(2, 8, "eight")], &[1, 2]), (4, 0, 1));
         assert_eq!(judged(vec![], &[scanned(1, 9, "nine")], &[1]), (2, 0, 0));
         // One is not scanned, and so nothing is compared either.

@@ -1,4 +1,5 @@
-//! What follows an issue: voids, stamps on documents, refunds, the policy. V2 to V12.
+//! Mutations of what follows an issue: voids, stamps on documents, refunds and the policy (V2 to
+//! V12).
 
 use stampede_chaos::proto::{admin, v1};
 
@@ -42,7 +43,7 @@ pub(super) fn is_page(outcome: &Outcome) -> bool {
 }
 
 #[test]
-fn a_clean_run_has_all_that_follows_an_issue() {
+fn clean_run_covers_voids_stamps_refunds_and_policies() {
     let verdict = holds(|run| {
         let outcomes: Vec<&Outcome> = run
             .records
@@ -70,7 +71,7 @@ fn a_clean_run_has_all_that_follows_an_issue() {
 }
 
 #[test]
-fn v2_a_voided_serial_that_is_sold_again() {
+fn v2_voided_serial_sold_again() {
     flags(&["V2", "V11"], |run| {
         let op = answer(run, 5, is_void).op;
         let Request::VoidOrder { order: voided } = request_of(run, op) else { unreachable!() };
@@ -94,7 +95,7 @@ fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
 }
 
 #[test]
-fn v2_and_v8_a_document_with_two_stamps() {
+fn v2_v8_document_with_two_stamps() {
     flags(&["V2", "V8", "V11"], |run| {
         let answer = answer(run, 10, is_repeated_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
@@ -105,7 +106,7 @@ fn v2_and_v8_a_document_with_two_stamps() {
 }
 
 #[test]
-fn v2_a_stamp_on_two_documents() {
+fn v2_stamp_on_two_documents() {
     flags(&["V2"], |run| {
         in_scans(run, |items| {
             let stamping = items.iter_mut().find_map(|item| match &mut item.item {
@@ -119,7 +120,7 @@ fn v2_a_stamp_on_two_documents() {
 }
 
 #[test]
-fn v3_a_stamp_whose_printed_code_is_not_its_own() {
+fn v3_stamp_with_wrong_printed_code() {
     flags(&["V3"], |run| {
         let answer = answer(run, 10, is_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
@@ -129,7 +130,7 @@ fn v3_a_stamp_whose_printed_code_is_not_its_own() {
 }
 
 #[test]
-fn v3_a_stamp_outside_its_series() {
+fn v3_stamp_outside_its_series() {
     flags(&["V3", "V11"], |run| {
         let answer = answer(run, 10, is_stamp);
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
@@ -144,7 +145,7 @@ fn is_issued_serial(outcome: &Outcome) -> bool {
 }
 
 #[test]
-fn v2_a_serial_that_is_said_to_be_another_orders() {
+fn v2_serial_verified_for_another_order() {
     flags(&["V2", "V11"], |run| {
         let Outcome::Read(other) = answer(run, 0, is_issued_serial).outcome.clone() else { unreachable!() };
         let answer = answer(run, 200, is_issued_serial);
@@ -155,7 +156,7 @@ fn v2_a_serial_that_is_said_to_be_another_orders() {
 }
 
 #[test]
-fn v3_a_genuine_code_that_is_called_forged_and_a_forged_one_that_is_not() {
+fn v3_wrong_verification_of_genuine_and_forged_codes() {
     flags(&["V3"], |run| {
         let answer = answer(run, 200, is_issued_serial);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
@@ -173,7 +174,7 @@ fn v3_a_genuine_code_that_is_called_forged_and_a_forged_one_that_is_not() {
 }
 
 #[test]
-fn v4_orders_of_a_series_that_is_not_there() {
+fn v4_orders_of_a_missing_series() {
     flags(&["V4"], |run| {
         in_scans(run, |items| items.retain(|item| !matches!(item.item, Some(Item::Series(_)))));
         None
@@ -181,7 +182,7 @@ fn v4_orders_of_a_series_that_is_not_there() {
 }
 
 #[test]
-fn v4_a_series_that_forgets_what_was_voided() {
+fn v4_series_forgets_voided_serials() {
     flags(&["V4"], |run| {
         in_scans(run, |items| {
             for item in items {
@@ -203,7 +204,7 @@ pub(super) fn scanned_refund(items: &mut [admin::ScanLedgerResponse], reason: v1
 }
 
 #[test]
-fn v5_a_refund_beside_issued_stamps() {
+fn v5_refund_for_issued_stamps() {
     flags(&["V5"], |run| {
         in_scans(run, |items| {
             let voided = scanned_refund(items, v1::RefundReason::Void).order_id.clone();
@@ -220,7 +221,7 @@ fn v5_a_refund_beside_issued_stamps() {
 }
 
 #[test]
-fn v5_a_void_that_was_answered_and_that_the_ledger_has_forgotten() {
+fn v5_acknowledged_void_lost() {
     flags(&["V5"], |run| {
         let op = answer(run, 5, is_void).op;
         let Request::VoidOrder { order } = request_of(run, op) else { unreachable!() };
@@ -240,7 +241,7 @@ fn v5_a_void_that_was_answered_and_that_the_ledger_has_forgotten() {
 }
 
 #[test]
-fn v5_a_payment_that_issued_nothing_and_is_not_owed_back() {
+fn v5_unapplied_payment_without_refund() {
     flags(&["V5", "V1"], |run| {
         in_scans(run, |items| {
             let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
@@ -251,7 +252,7 @@ fn v5_a_payment_that_issued_nothing_and_is_not_owed_back() {
 }
 
 #[test]
-fn v5_and_v10_a_void_after_a_stamp() {
+fn v5_v10_void_after_stamp() {
     flags(&["V5", "V10", "V11"], |run| {
         let refused = answer(run, 3, is_refused_for("ORDER_STAMPED"));
         let op = refused.op;
@@ -263,7 +264,7 @@ fn v5_and_v10_a_void_after_a_stamp() {
 }
 
 #[test]
-fn v6_money_that_a_void_held_back_and_lost() {
+fn v6_held_money_lost() {
     flags(&["V6"], |run| {
         let sample = run.records.iter_mut().rev().find_map(|record| match record {
             Record::Status(sample) => sample.totals.as_mut(),
@@ -274,7 +275,7 @@ fn v6_money_that_a_void_held_back_and_lost() {
     });
 }
 
-/// Of the provider's books.
+/// The n-th payout in the provider's records.
 fn paid_out(run: &mut Run, n: usize) -> &mut ProviderEvent {
     let events = run.records.iter_mut().filter_map(|record| match record {
         Record::Provider(event) if matches!(event.step, ProviderStep::PaidOut { .. }) => Some(event),
@@ -284,7 +285,7 @@ fn paid_out(run: &mut Run, n: usize) -> &mut ProviderEvent {
 }
 
 #[test]
-fn v7_a_refund_that_is_settled_and_that_nobody_paid() {
+fn v7_settled_refund_without_payout() {
     flags(&["V7"], |run| {
         let payment = paid_out(run, 7).payment.clone();
         run.records.retain(|record| {
@@ -296,7 +297,7 @@ fn v7_a_refund_that_is_settled_and_that_nobody_paid() {
 }
 
 #[test]
-fn v7_and_v1_a_settlement_that_was_accepted_and_is_still_due() {
+fn v7_v1_accepted_settlement_still_due() {
     flags(&["V7", "V1"], |run| {
         let op = answer(run, 7, is_settlement).op;
         let Request::SettleRefund { payment, .. } = request_of(run, op) else { unreachable!() };
@@ -314,7 +315,7 @@ fn v7_and_v1_a_settlement_that_was_accepted_and_is_still_due() {
 }
 
 #[test]
-fn v7_a_pay_out_of_another_amount_than_is_owed() {
+fn v7_payout_of_wrong_amount() {
     flags(&["V7"], |run| {
         paid_out(run, 7).amount_idr += 1;
         None
@@ -322,7 +323,7 @@ fn v7_a_pay_out_of_another_amount_than_is_owed() {
 }
 
 #[test]
-fn v8_a_refund_that_is_settled_twice() {
+fn v8_refund_settled_twice() {
     flags(&["V8", "V11"], |run| {
         let answer = answer(run, 7, is_refused_for("REFUND_REUSED"));
         let Outcome::Refused { place: Some(place), term, .. } = answer.outcome else { unreachable!() };
@@ -333,7 +334,7 @@ fn v8_a_refund_that_is_settled_twice() {
 }
 
 #[test]
-fn v8_and_v11_a_void_that_gives_back_another_amount_when_asked_again() {
+fn v8_v11_repeated_void_with_different_refund() {
     flags(&["V8", "V11"], |run| {
         let is_replay = |outcome: &Outcome| {
             matches!(
@@ -349,7 +350,7 @@ fn v8_and_v11_a_void_that_gives_back_another_amount_when_asked_again() {
 }
 
 #[test]
-fn v9_a_stamp_that_was_refused_and_took_effect() {
+fn v9_refused_stamp_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 20, is_stamp);
         let place = written(answer).receipt.place;
@@ -359,7 +360,7 @@ fn v9_a_stamp_that_was_refused_and_took_effect() {
 }
 
 #[test]
-fn v10_a_voided_order_that_is_issued_again() {
+fn v10_voided_order_issued_again() {
     flags(&["V10", "V11"], |run| {
         let is_voided = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Voided);
         let answer = answer(run, 5, is_voided);
@@ -369,7 +370,7 @@ fn v10_a_voided_order_that_is_issued_again() {
 }
 
 #[test]
-fn v11_a_page_of_what_is_owed_back_that_leaves_the_oldest_out() {
+fn v11_refund_page_omits_the_oldest() {
     flags(&["V11"], |run| {
         let answer = answer(run, 5, is_page);
         let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) = &mut answer.outcome else {
@@ -381,7 +382,7 @@ fn v11_a_page_of_what_is_owed_back_that_leaves_the_oldest_out() {
 }
 
 #[test]
-fn v11_a_stamped_serial_that_is_shown_as_on_no_document() {
+fn v11_stamped_serial_reported_as_unused() {
     flags(&["V11"], |run| {
         let is_stamped =
             |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialStamped { .. }, .. }));
@@ -394,7 +395,7 @@ fn v11_a_stamped_serial_that_is_shown_as_on_no_document() {
 }
 
 #[test]
-fn v11_a_void_by_another_policy_than_the_one_in_force() {
+fn v11_wrong_policy_returned() {
     flags(&["V11"], |run| {
         let is_policy = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Policy(_), .. }));
         let answer = answer(run, 0, is_policy);

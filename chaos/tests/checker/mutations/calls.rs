@@ -1,11 +1,11 @@
-//! What calls were answered: V8 to V12, V17.
+//! Mutations of the responses to calls (V8 to V12, V17, V22).
 
 use stampede_chaos::proto::{admin, v1};
 
 use super::*;
 
 #[test]
-fn v8_and_v17_a_repeated_notice_with_an_effect_of_its_own() {
+fn v8_v17_repeated_notification_takes_effect_again() {
     flags(&["V17", "V8"], |run| {
         let answer = answer(run, 30, is_repeated_issue);
         let receipt = &mut written(answer).receipt;
@@ -16,7 +16,7 @@ fn v8_and_v17_a_repeated_notice_with_an_effect_of_its_own() {
 }
 
 #[test]
-fn v8_and_v17_a_notice_that_was_accepted_and_refused_when_it_came_again() {
+fn v8_v17_accepted_notification_refused_on_repeat() {
     flags(&["V17", "V8", "V11"], |run| {
         let place = Some(Place { log_index: last_index(run), offset: 0 });
         let answer = answer(run, 30, is_repeated_issue);
@@ -26,7 +26,7 @@ fn v8_and_v17_a_notice_that_was_accepted_and_refused_when_it_came_again() {
 }
 
 #[test]
-fn v9_a_call_that_was_refused_and_took_effect() {
+fn v9_refused_call_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 500, is_issue);
         answer.outcome = Outcome::Refused { reason: "STOCK_EXHAUSTED".into(), field: "".into(), place: None, term: 1 };
@@ -35,7 +35,7 @@ fn v9_a_call_that_was_refused_and_took_effect() {
 }
 
 #[test]
-fn v9_a_call_that_was_not_done_and_took_effect() {
+fn v9_not_done_call_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 500, is_placed);
         answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
@@ -43,7 +43,7 @@ fn v9_a_call_that_was_not_done_and_took_effect() {
     });
 }
 
-/// The first call that was not done, now told that the disks are low, as if it had asked for this.
+/// Turns the first call that was not done into `asked`, rejected with `DISK_LOW`.
 fn turned_away_for_want_of_room(run: &mut Run, asked: Request) -> OpId {
     let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
     answer.outcome = Outcome::NotDone { reason: "DISK_LOW".into() };
@@ -57,18 +57,18 @@ fn turned_away_for_want_of_room(run: &mut Run, asked: Request) -> OpId {
 }
 
 #[test]
-fn v9_what_is_turned_away_for_want_of_room_and_is_no_new_order() {
+fn v9_disk_low_for_a_call_that_is_no_new_order() {
     let order = [0xd1; 16];
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let new = Request::PlaceOrder { order, account: "buyer".into(), series: *b"A24", quantity: 1 };
     turned_away_for_want_of_room(&mut run, new);
     let verdict = judged(&run);
-    assert_eq!(verdict.exit(), Exit::Held, "a new order may be: {}", summary(&verdict));
+    assert_eq!(verdict.exit(), Exit::Held, "a new order may be rejected: {}", summary(&verdict));
     flags(&["V9"], |run| Some(turned_away_for_want_of_room(run, Request::CancelOrder { order })));
 }
 
 #[test]
-fn v10_an_issued_order_that_waits_again() {
+fn v10_issued_order_awaits_payment_again() {
     flags(&["V10", "V11"], |run| {
         let answer = answer(run, 200, is_issued_order);
         shown_order(answer).state = OrderState::AwaitingPayment;
@@ -77,7 +77,7 @@ fn v10_an_issued_order_that_waits_again() {
 }
 
 #[test]
-fn v10_and_v11_a_stale_read() {
+fn v10_v11_stale_read() {
     flags(&["V11", "V10"], |run| {
         let answer = answer(run, 700, is_issued_order);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
@@ -87,7 +87,7 @@ fn v10_and_v11_a_stale_read() {
 }
 
 #[test]
-fn v11_two_answers_with_swapped_places() {
+fn v11_swapped_positions() {
     flags(&["V11"], |run| {
         let other = written(answer(run, 100, is_placed)).receipt;
         let answer = answer(run, 600, is_placed);
@@ -99,7 +99,7 @@ fn v11_two_answers_with_swapped_places() {
 }
 
 #[test]
-fn v11_two_answers_of_one_entry_with_swapped_places() {
+fn v11_swapped_positions_within_an_entry() {
     flags(&["V11"], |run| {
         let one = answer(run, 600, is_placed);
         let (op, mine) = (one.op, written(one).receipt.place);
@@ -115,7 +115,7 @@ fn v11_two_answers_of_one_entry_with_swapped_places() {
 }
 
 #[test]
-fn v11_two_commands_of_one_entry_that_stand_in_another_order() {
+fn v11_reordered_commands_within_an_entry() {
     flags(&["V11"], |run| {
         let is_wanted = |entry: &&mut admin::ExportLogResponse| entry.log_index > 100 && entry.commands.len() > 1;
         run.log.iter_mut().find(is_wanted).unwrap().commands.swap(0, 1);
@@ -124,9 +124,9 @@ fn v11_two_commands_of_one_entry_that_stand_in_another_order() {
 }
 
 #[test]
-fn v11_a_read_that_is_good_for_an_index_that_was_not_committed_yet() {
+fn v11_read_at_an_uncommitted_index() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
-    // Nothing happens to a cancelled order any more: what is shown of it will be right.
+    // A cancelled order never changes, so the read's content stays correct.
     let is_cancelled = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Cancelled);
     let mut next = 0;
     let answer = answer(&mut run, 20, is_cancelled);
@@ -139,11 +139,11 @@ fn v11_a_read_that_is_good_for_an_index_that_was_not_committed_yet() {
     (read.read_index, read.ledger_time_ms) = (Some(next), time_ms);
     let verdict = judged(&run);
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
-    let is_early = |shown: &Violation| shown.ops.contains(&op) && shown.text.contains("had been answered before it was asked");
+    let is_early = |shown: &Violation| shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent");
     assert!(!v11.shown.is_empty() && v11.shown.iter().all(is_early), "{}", summary(&verdict));
 }
 
-/// Each call with its answer.
+/// Each call with its response.
 fn ops(run: &Run) -> Vec<Op> {
     let mut ops: Vec<Op> = Vec::new();
     for record in &run.records {
@@ -162,7 +162,7 @@ fn ops(run: &Run) -> Vec<Op> {
 }
 
 #[test]
-fn v11_the_search_alone_finds_an_answer_that_no_order_of_calls_explains() {
+fn v11_search_alone_finds_an_impossible_response() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let sampled = |answer: &&mut Return| match &answer.outcome {
         Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => {
@@ -182,7 +182,7 @@ fn v11_the_search_alone_finds_an_answer_that_no_order_of_calls_explains() {
 }
 
 #[test]
-fn v12_a_call_whose_answer_is_gone_stays_unknown() {
+fn v12_call_without_response_stays_unknown() {
     doubts("V12", |run| {
         let op =
             answer(run, 0, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::SeriesOpened, .. }))).op;
@@ -199,7 +199,7 @@ fn is_refused(outcome: &Outcome) -> bool {
 }
 
 #[test]
-fn v17_a_notice_that_was_accepted_and_does_not_stand_in_the_log() {
+fn v17_accepted_notification_missing_from_log() {
     flags(&["V17", "V11"], |run| {
         let answer = answer(run, 30, is_issue);
         written(answer).receipt.place.offset += 5_000;
@@ -208,7 +208,7 @@ fn v17_a_notice_that_was_accepted_and_does_not_stand_in_the_log() {
 }
 
 #[test]
-fn v9_a_refusal_that_does_not_say_where() {
+fn v9_refusal_without_position() {
     flags(&["V9"], |run| {
         let answer = answer(run, 3, is_refused);
         let Outcome::Refused { place, .. } = &mut answer.outcome else { unreachable!() };
@@ -218,9 +218,9 @@ fn v9_a_refusal_that_does_not_say_where() {
 }
 
 #[test]
-fn v9_a_refusal_that_the_protocol_does_not_list() {
+fn v9_unlisted_refusal_reason() {
     flags(&["V9"], |run| {
-        // A time-out, told as a refusal; it never reached the log.
+        // A timeout that never reached the log is reported as a refusal.
         let op = run.records.iter().find_map(|record| match record {
             Record::Return(answer) if matches!(answer.outcome, Outcome::NotDone { .. }) => Some(answer.op),
             _ => None,
@@ -232,7 +232,7 @@ fn v9_a_refusal_that_the_protocol_does_not_list() {
 }
 
 #[test]
-fn v9_a_command_that_was_refused_in_the_log_and_that_nobody_sent() {
+fn v9_refused_command_that_no_client_sent() {
     flags(&["V9"], |run| {
         let op = answer(run, 5, is_reused).op;
         run.records.retain(|record| match record {
@@ -245,7 +245,7 @@ fn v9_a_command_that_was_refused_in_the_log_and_that_nobody_sent() {
 }
 
 #[test]
-fn v11_a_reused_id_that_does_not_name_what_differs() {
+fn v11_reused_id_without_differing_field() {
     flags(&["V11"], |run| {
         let answer = answer(run, 5, is_reused);
         let Outcome::Refused { field, .. } = &mut answer.outcome else { unreachable!() };
@@ -255,7 +255,7 @@ fn v11_a_reused_id_that_does_not_name_what_differs() {
 }
 
 #[test]
-fn v9_a_read_that_was_refused() {
+fn v9_refused_read() {
     flags(&["V9"], |run| {
         let answer = answer(run, 200, is_issued_order);
         answer.outcome = Outcome::Refused { reason: "ORDER_EXPIRED".into(), field: "".into(), place: None, term: 1 };
@@ -264,7 +264,7 @@ fn v9_a_read_that_was_refused() {
 }
 
 #[test]
-fn v11_reads_that_were_all_left_unanswered_show_nothing() {
+fn v11_only_unanswered_reads_is_inconclusive() {
     doubts("V11", |run| {
         for record in &mut run.records {
             if let Record::Return(answer) = record
@@ -277,7 +277,7 @@ fn v11_reads_that_were_all_left_unanswered_show_nothing() {
 }
 
 #[test]
-fn v9_an_unknown_call_that_came_after_the_effect_was_seen_does_not_excuse_it() {
+fn v9_later_unknown_call_does_not_explain_an_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 500, is_placed);
         answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
@@ -289,7 +289,7 @@ fn v9_an_unknown_call_that_came_after_the_effect_was_seen_does_not_excuse_it() {
 }
 
 #[test]
-fn v11_a_read_that_does_not_say_what_it_is_good_for() {
+fn v11_read_without_index() {
     for is_stale in [false, true] {
         flags(&["V11"], |run| {
             let answer = answer(run, 200, is_issued_order);
@@ -310,7 +310,7 @@ fn v11_a_read_that_does_not_say_what_it_is_good_for() {
 }
 
 #[test]
-fn v11_a_first_execution_that_was_answered_as_a_replay() {
+fn v11_first_execution_reported_as_replay() {
     flags(&["V11"], |run| {
         let answer =
             answer(run, 20, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. })));
@@ -320,7 +320,7 @@ fn v11_a_first_execution_that_was_answered_as_a_replay() {
 }
 
 #[test]
-fn v11_times_that_the_log_does_not_make() {
+fn v11_times_differ_from_the_log() {
     flags(&["V11"], |run| {
         let answer = answer(run, 200, is_issued_order);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
@@ -338,7 +338,7 @@ fn v11_times_that_the_log_does_not_make() {
     });
 }
 
-/// A call that nobody answered, a second after the heal.
+/// Appends a call with an unknown outcome, one second after the heal.
 fn unknown_order(run: &mut Run) -> (OpId, u64) {
     run.facts.bounds.known_within_ms = 500;
     let at_ns = heal_ns(run) + 1_000_000_000;
@@ -346,7 +346,7 @@ fn unknown_order(run: &mut Run) -> (OpId, u64) {
     (append(run, at_ns, Purpose::Retry, place, at_ns + 1_000, unknown()), at_ns)
 }
 
-/// What it is asked for, and that it is not there.
+/// Appends a lookup that reports that order as absent.
 fn ask_for_it(run: &mut Run, purpose: Purpose, consistency: Consistency, asked_ns: u64) {
     let absent = Outcome::Read(Read { read_index: Some(last_index(run)), ledger_time_ms: 0, answer: ReadAnswer::Absent });
     append(run, asked_ns, purpose, Request::GetOrder { order: [7; 16], consistency }, asked_ns + 1_000, absent);
@@ -359,7 +359,7 @@ fn unknown_and_asked(run: &mut Run, consistency: Consistency, after_ms: u64) -> 
 }
 
 #[test]
-fn v12_an_unknown_is_known_in_time_counted_from_its_end() {
+fn v12_bound_counts_from_the_end_of_the_call() {
     holds(|run| {
         unknown_and_asked(run, Consistency::Linearizable, 400);
     });
@@ -367,7 +367,7 @@ fn v12_an_unknown_is_known_in_time_counted_from_its_end() {
 }
 
 #[test]
-fn v12_the_time_before_the_tool_asks_is_not_the_systems() {
+fn v12_time_before_the_lookup_is_not_counted() {
     holds(|run| {
         let (_, at_ns) = unknown_order(run);
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 9_000_000_000);
@@ -382,7 +382,7 @@ fn v12_the_time_before_the_tool_asks_is_not_the_systems() {
 }
 
 #[test]
-fn v12_an_unknown_that_was_not_there_and_came_all_the_same() {
+fn v12_absent_write_takes_effect_later() {
     flags(&["V12"], |run| {
         let (op, at_ns) = unknown_order(run);
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 1_000_000_000);
@@ -401,14 +401,14 @@ fn v12_an_unknown_that_was_not_there_and_came_all_the_same() {
 }
 
 #[test]
-fn v12_an_old_state_tells_nothing_of_an_unknown() {
+fn v12_stale_read_resolves_nothing() {
     doubts("V12", |run| {
         unknown_and_asked(run, Consistency::Stale, 400);
     });
 }
 
 #[test]
-fn v22_a_payment_that_is_shed_at_once_where_a_new_order_is_let_in() {
+fn v22_payment_shed_while_order_admitted() {
     flags(&["V22"], |run| {
         let answer = answer(run, 400, is_issue);
         answer.outcome = Outcome::NotDone { reason: "OVERLOADED".into() };
@@ -417,7 +417,7 @@ fn v22_a_payment_that_is_shed_at_once_where_a_new_order_is_let_in() {
 }
 
 #[test]
-fn v22_a_payment_that_waited_in_vain_counts_where_there_is_more_load_than_can_be_served() {
+fn v22_timed_out_payment_counts_only_under_overload() {
     for goodput_share in [None, Some(0.01)] {
         let mut run = clean(SEED, ORDERS, PER_ROUND);
         run.facts.bounds.goodput_share = goodput_share;
@@ -431,26 +431,27 @@ fn v22_a_payment_that_waited_in_vain_counts_where_there_is_more_load_than_can_be
 }
 
 #[test]
-fn v22_a_surge_in_which_less_is_issued_or_nothing_is_turned_away() {
+fn v22_surge_with_low_goodput_or_no_shedding() {
     doubts("V22", |run| run.facts.bounds.goodput_share = Some(0.01));
     let verdict = violated(&["V22"], |run| {
         // No surge issues a thousand times what the run issues at its best.
         run.facts.bounds.goodput_share = Some(1_000.0);
         None
     });
-    // Goodput is an objective. Safety is open, because nothing was shed and the order of shedding went untested.
+    // Goodput is an objective. Safety is inconclusive, because nothing was shed and the order of
+    // shedding went untested.
     assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Inconclusive), Some(Objectives::Missed)));
 }
 
 #[test]
-fn v11_an_order_that_stands_in_the_log_for_another_account_than_was_asked() {
+fn v11_logged_order_has_another_account() {
     flags(&["V11"], |run| {
         let wanted = answer(run, 500, is_placed).op;
         for record in &mut run.records {
             if let Record::Invoke(Invoke { op, request: Request::PlaceOrder { account, .. }, .. }) = record
                 && *op == wanted
             {
-                *account = "somebody-else".into();
+                *account = "another-account".into();
             }
         }
         Some(wanted)

@@ -1,4 +1,4 @@
-//! What the nodes are to each other: V13, V16, V19 to V21, and the figures of the verdict.
+//! Mutations of the cluster's state (V13, V16, V19 to V21), and the verdict's statistics.
 
 use stampede_chaos::run::Ended;
 use stampede_chaos::run::outcome::judge;
@@ -6,7 +6,7 @@ use stampede_chaos::run::outcome::judge;
 use super::*;
 
 #[test]
-fn v13_a_replica_with_another_digest() {
+fn v13_different_digest() {
     flags(&["V13"], |run| {
         let sample = run.records.iter_mut().find_map(|record| match record {
             Record::Status(sample) if sample.node == 2 => Some(sample),
@@ -18,7 +18,7 @@ fn v13_a_replica_with_another_digest() {
 }
 
 #[test]
-fn v13_a_replica_whose_records_are_not_what_its_digest_says() {
+fn v13_records_do_not_match_digest() {
     flags(&["V13"], |run| {
         let Some(Item::Header(header)) = &mut run.scans.get_mut(&1).unwrap()[0].item else { unreachable!() };
         header.scanned_digest = "00ff".into();
@@ -27,9 +27,9 @@ fn v13_a_replica_whose_records_are_not_what_its_digest_says() {
 }
 
 #[test]
-fn v13_a_replica_that_skipped_an_index() {
+fn v13_replica_skipped_an_entry() {
     flags(&["V13"], |run| {
-        // From there on it is one entry behind what it says.
+        // From that index on, the replica is one entry behind what it reports.
         let skipped = last_index(run) / 2;
         for record in &mut run.records {
             if let Record::Digest { node: 2, log_index, digest, .. } = record
@@ -43,7 +43,7 @@ fn v13_a_replica_that_skipped_an_index() {
 }
 
 #[test]
-fn v13_a_replica_that_leaves_an_index_out_of_its_digests() {
+fn v13_digest_missing_for_an_index() {
     flags(&["V13"], |run| {
         run.records.push(Record::Digest { at_ns: 1, node: 2, log_index: 101, digest: "".into() });
         None
@@ -51,7 +51,7 @@ fn v13_a_replica_that_leaves_an_index_out_of_its_digests() {
 }
 
 #[test]
-fn v13_a_replica_that_shows_no_digest_is_not_taken_for_one_that_agrees() {
+fn v13_replica_without_digests_is_inconclusive() {
     doubts("V13", |run| {
         run.records.retain(|record| !matches!(record, Record::Digest { node: 2, .. }));
         for record in &mut run.records {
@@ -79,7 +79,7 @@ fn v16_two_leaders_in_a_term() {
 }
 
 #[test]
-fn v16_a_term_that_goes_back() {
+fn v16_term_goes_back() {
     flags(&["V16"], |run| {
         let sample = run.records.iter_mut().rev().find_map(|record| match record {
             Record::Status(sample) => Some(sample),
@@ -91,7 +91,7 @@ fn v16_a_term_that_goes_back() {
 }
 
 #[test]
-fn v20_a_run_that_killed_too_few_leaders() {
+fn v20_too_few_leader_kills() {
     doubts("V20", |run| {
         run.records.retain(
             |record| !matches!(record, Record::Fault(event) if event.fault == 1 && event.stage == FaultStage::Effective),
@@ -100,7 +100,7 @@ fn v20_a_run_that_killed_too_few_leaders() {
 }
 
 #[test]
-fn v16_an_answer_of_an_older_term_than_its_entry() {
+fn v16_response_term_older_than_its_entry() {
     flags(&["V16"], |run| {
         let answer = answer(run, 500, is_placed);
         written(answer).receipt.term = 0;
@@ -109,7 +109,7 @@ fn v16_an_answer_of_an_older_term_than_its_entry() {
 }
 
 #[test]
-fn v16_a_log_whose_term_goes_back() {
+fn v16_log_term_goes_back() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.iter_mut().find(|entry| entry.log_index == 100).unwrap().term = 0;
     let verdict = judged(&run);
@@ -118,7 +118,7 @@ fn v16_a_log_whose_term_goes_back() {
 }
 
 #[test]
-fn v16_two_nodes_that_export_different_entries() {
+fn v16_exported_logs_differ() {
     flags(&["V16"], |run| {
         run.log.last_mut().unwrap().term += 1;
         None
@@ -126,7 +126,7 @@ fn v16_two_nodes_that_export_different_entries() {
 }
 
 #[test]
-fn v20_faults_that_all_missed_show_nothing_even_if_none_was_required() {
+fn v20_no_effective_fault_is_inconclusive() {
     doubts("V20", |run| {
         run.facts.required_faults.clear();
         run.records.retain(|record| !matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective));
@@ -134,7 +134,7 @@ fn v20_faults_that_all_missed_show_nothing_even_if_none_was_required() {
 }
 
 #[test]
-fn v20_killing_all_nodes_hits_all_nodes() {
+fn v20_kill_all_must_hit_every_node() {
     doubts("V20", |run| {
         run.facts.required_faults = vec![RequiredFault { kind: "kill-all".into(), at_least: 1, ..RequiredFault::default() }];
         for record in &mut run.records {
@@ -151,7 +151,7 @@ fn require_a_snapshot_install(run: &mut Run) {
 }
 
 #[test]
-fn v20_a_snapshot_that_had_to_be_installed() {
+fn v20_required_snapshot_install() {
     doubts("V20", require_a_snapshot_install);
     holds(|run| {
         require_a_snapshot_install(run);
@@ -172,7 +172,7 @@ fn v20_a_snapshot_that_had_to_be_installed() {
 }
 
 #[test]
-fn an_orderly_stop_is_no_leader_kill() {
+fn graceful_stop_is_no_leader_kill() {
     let verdict = holds(|run| {
         run.facts.required_faults[0].kind = "stop-leader".into();
         for record in &mut run.records {
@@ -187,7 +187,7 @@ fn an_orderly_stop_is_no_leader_kill() {
 }
 
 #[test]
-fn orders_per_second_counts_what_was_issued_while_the_traffic_ran() {
+fn orders_per_second_counts_only_the_traffic_phase() {
     let verdict = holds(|run| {
         let half_ns = heal_ns(run) / 2;
         for record in &mut run.records {
@@ -201,7 +201,7 @@ fn orders_per_second_counts_what_was_issued_while_the_traffic_ran() {
 }
 
 #[test]
-fn v21_an_event_that_was_told_twice_not_at_all_or_otherwise() {
+fn v21_repeated_missing_altered_or_reordered_event() {
     flags(&["V21"], |run| {
         run.events.insert(51, run.events[50].clone());
         None
@@ -222,7 +222,7 @@ fn v21_an_event_that_was_told_twice_not_at_all_or_otherwise() {
 }
 
 #[test]
-fn v21_without_the_events_nothing_is_known_of_who_watched() {
+fn v21_missing_events_file_is_inconclusive() {
     let folder = tempfile::tempdir().unwrap();
     let run = clean(SEED, ORDERS, PER_ROUND).write(&folder.path().join("run"));
     std::fs::remove_file(run.events()).unwrap();
@@ -230,18 +230,18 @@ fn v21_without_the_events_nothing_is_known_of_who_watched() {
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
 }
 
-/// The first node that was killed ended with this code instead.
+/// Makes the first killed node exit with this code instead.
 fn ends_with(run: &mut Run, wanted: i32) -> u16 {
     let exit = run.records.iter_mut().find_map(|record| match record {
         Record::Process(event) if matches!(event.step, ProcessStep::Exited { .. }) => Some(event),
         _ => None,
     });
-    let exit = exit.expect("somebody was killed");
+    let exit = exit.expect("a node was killed");
     exit.step = ProcessStep::Exited { code: Some(wanted), signal: None };
     exit.node
 }
 
-/// The faults of that node were damage of its files.
+/// Turns that node's faults into corruption of its files.
 fn was_damaged(run: &mut Run, node: u16) {
     for record in &mut run.records {
         if let Record::Fault(event) = record
@@ -254,7 +254,7 @@ fn was_damaged(run: &mut Run, node: u16) {
 }
 
 #[test]
-fn v19_a_node_that_refuses_what_nobody_damaged() {
+fn v19_node_rejects_intact_data() {
     flags(&["V19"], |run| {
         ends_with(run, 21);
         None
@@ -262,7 +262,7 @@ fn v19_a_node_that_refuses_what_nobody_damaged() {
 }
 
 #[test]
-fn v19_outranks_a_guard_only_where_an_exit_proves_it_and_the_run_can_be_judged() {
+fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
     for (refuses, has_key, exit) in [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)] {
         let mut run = clean(SEED, ORDERS, PER_ROUND);
         if refuses {
@@ -281,13 +281,13 @@ fn v19_outranks_a_guard_only_where_an_exit_proves_it_and_the_run_can_be_judged()
         assert_eq!((judgement.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
         if exit == Exit::Violated {
             assert_eq!(judgement.violated, ["V19"]);
-            assert_eq!(recheck(&folder).unwrap().findings().len(), 1, "nor is more judged later");
+            assert_eq!(recheck(&folder).unwrap().findings().len(), 1, "a recheck checks nothing more");
         }
     }
 }
 
 #[test]
-fn v19_a_damaged_node_that_ends_for_another_reason() {
+fn v19_corrupted_node_exits_with_wrong_code() {
     flags(&["V19"], |run| {
         let node = ends_with(run, 101);
         was_damaged(run, node);
@@ -296,7 +296,7 @@ fn v19_a_damaged_node_that_ends_for_another_reason() {
 }
 
 #[test]
-fn v19_a_damaged_node_that_says_so_is_as_it_should_be() {
+fn v19_corrupted_node_with_correct_exit_holds() {
     holds(|run| {
         let node = ends_with(run, 21);
         was_damaged(run, node);
@@ -305,7 +305,7 @@ fn v19_a_damaged_node_that_says_so_is_as_it_should_be() {
 }
 
 #[test]
-fn v19_a_damaged_node_that_votes_and_has_forgotten_its_vote_or_its_log() {
+fn v19_corrupted_node_forgets_its_vote_or_log() {
     let forgets: [fn(&mut StatusSample); 2] = [
         |sample| (sample.voted_for, sample.leader) = (2, 0),
         |sample| {
@@ -324,13 +324,14 @@ fn v19_a_damaged_node_that_votes_and_has_forgotten_its_vote_or_its_log() {
     }
 }
 
-/// Started with its damage, the node says what it said before, but for what `forget` changes.
+/// Adds a status of the corrupted node that repeats its previous one, except for what `forget`
+/// changes.
 fn takes_part(run: &mut Run, node: u16, forget: impl Fn(&mut StatusSample)) {
     let damaged_ns = run.records.iter().find_map(|record| match record {
         Record::Fault(event) if event.node == node && event.stage == FaultStage::Effective => Some(event.at_ns),
         _ => None,
     });
-    let damaged_ns = damaged_ns.expect("it was damaged");
+    let damaged_ns = damaged_ns.expect("the node was corrupted");
     let before = run.records.iter().rev().find_map(|record| match record {
         Record::Status(sample) if sample.node == node && sample.at_ns < damaged_ns => Some(sample.clone()),
         _ => None,

@@ -1,4 +1,5 @@
-//! The five failures of September 2024: each is judged by its name, and a run that never came in the way of one says so.
+//! Mutations that reproduce the five failures of September 2024. Each is reported by name, and so
+//! is a failure whose situation the run never reached.
 
 use stampede_chaos::checks::failures_2024::Failure2024;
 use stampede_chaos::proto::v1;
@@ -8,7 +9,7 @@ use super::after_issue::{is_page, is_repeated_stamp, scanned_refund};
 use super::ledger::{in_scans, is_payment};
 use super::*;
 
-/// As a scenario that provokes all five.
+/// A run whose scenario provokes all five.
 fn provoking(alter: impl FnOnce(&mut Run)) -> Run {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.facts.provoked = FailureOf2024::ALL.map(|failure| failure.name().to_owned()).to_vec();
@@ -20,7 +21,7 @@ fn failure(verdict: &Verdict, wanted: FailureOf2024) -> &Failure2024 {
     verdict.failures_2024.iter().find(|failure| failure.name == wanted.name()).unwrap()
 }
 
-/// It happened, and the run is violated by its name, in the report for machines too.
+/// Expects the failure to be reported by name, in the verdict, the JUnit file and the report.
 fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
     let folder = tempfile::tempdir().unwrap();
     let run = provoking(alter).write(&folder.path().join("run"));
@@ -36,7 +37,7 @@ fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
 }
 
 #[test]
-fn a_clean_run_is_in_the_way_of_each_failure_and_none_happens() {
+fn clean_run_provokes_every_failure_and_holds() {
     let verdict = judged(&provoking(|_| {}));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     for one in FailureOf2024::ALL {
@@ -46,7 +47,7 @@ fn a_clean_run_is_in_the_way_of_each_failure_and_none_happens() {
 }
 
 #[test]
-fn paid_but_no_quota_a_payment_that_was_taken_and_left_no_trace() {
+fn paid_but_no_quota_refund_lost() {
     happens(FailureOf2024::PaidButNoQuota, |run| {
         in_scans(run, |items| {
             let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
@@ -56,14 +57,14 @@ fn paid_but_no_quota_a_payment_that_was_taken_and_left_no_trace() {
 }
 
 #[test]
-fn paid_twice_a_second_payment_that_is_owed_back_in_part() {
+fn paid_twice_partial_refund() {
     happens(FailureOf2024::PaidTwice, |run| {
         in_scans(run, |items| scanned_refund(items, v1::RefundReason::AlreadyPaid).amount_idr -= 1);
     });
 }
 
 #[test]
-fn burned_stamp_a_document_that_gets_another_serial_after_a_broken_call() {
+fn burned_stamp_retry_gets_another_serial() {
     happens(FailureOf2024::BurnedStamp, |run| {
         let repeated = answer(run, 10, is_repeated_stamp);
         let op = repeated.op;
@@ -74,7 +75,7 @@ fn burned_stamp_a_document_that_gets_another_serial_after_a_broken_call() {
     });
 }
 
-/// The call that was the first to send this request got no answer.
+/// Makes the outcome of the first call with this request unknown.
 fn lose_the_first_answer(run: &mut Run, request: &Request) {
     let first = run.records.iter().find_map(|record| match record {
         Record::Invoke(invoke) if invoke.request == *request => Some(invoke.op),
@@ -84,7 +85,7 @@ fn lose_the_first_answer(run: &mut Run, request: &Request) {
 }
 
 #[test]
-fn paid_but_no_quota_a_payment_of_which_nobody_was_told_and_that_left_no_trace() {
+fn paid_but_no_quota_unacknowledged_payment_lost() {
     happens(FailureOf2024::PaidButNoQuota, |run| {
         let payments = run.records.iter().filter_map(|record| match record {
             Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => Some(payment.clone()),
@@ -106,7 +107,7 @@ fn paid_but_no_quota_a_payment_of_which_nobody_was_told_and_that_left_no_trace()
 }
 
 #[test]
-fn paid_twice_a_second_payment_that_the_ledger_never_had() {
+fn paid_twice_second_payment_lost() {
     happens(FailureOf2024::PaidTwice, |run| {
         in_scans(run, |items| {
             let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
@@ -120,9 +121,9 @@ fn paid_twice_a_second_payment_that_the_ledger_never_had() {
 }
 
 #[test]
-fn burned_stamp_a_serial_that_a_lost_call_had_used_up() {
+fn burned_stamp_lost_call_used_a_serial() {
     happens(FailureOf2024::BurnedStamp, |run| {
-        // Who asks again is told the next serial, and that is what the replicas hold.
+        // The retry gets the next serial, and the replicas hold that one.
         let repeated = answer(run, 10, is_repeated_stamp);
         let op = repeated.op;
         let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else { unreachable!() };
@@ -143,14 +144,14 @@ fn burned_stamp_a_serial_that_a_lost_call_had_used_up() {
 }
 
 #[test]
-fn unreachable_no_write_for_longer_than_the_bound_while_a_majority_is_up() {
+fn unreachable_no_write_within_the_bound() {
     happens(FailureOf2024::Unreachable, |run| {
         run.facts.bounds.first_success_ms = 100;
         let killed_ns = run.records.iter().rev().find_map(|record| match record {
             Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
             _ => None,
         });
-        // Who was answered 300 ms after the kill had called before it.
+        // Calls that completed 300 ms after the kill now appear to have been sent before it.
         let waited = killed_ns.unwrap()..killed_ns.unwrap() + 350_000_000;
         for record in &mut run.records {
             if let Record::Invoke(invoke) = record
@@ -164,7 +165,7 @@ fn unreachable_no_write_for_longer_than_the_bound_while_a_majority_is_up() {
 }
 
 #[test]
-fn unknown_a_page_of_what_is_owed_back_that_leaves_the_oldest_out() {
+fn unknown_refund_page_omits_the_oldest() {
     happens(FailureOf2024::Unknown, |run| {
         let answer = answer(run, 5, is_page);
         let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) = &mut answer.outcome else {
@@ -175,20 +176,20 @@ fn unknown_a_page_of_what_is_owed_back_that_leaves_the_oldest_out() {
 }
 
 #[test]
-fn a_failure_that_the_scenario_provokes_and_the_run_was_never_in_the_way_of_is_unsure() {
+fn provoked_but_unreached_failure_is_inconclusive() {
     let shape = Shape { orders: 600, per_round: 12, capacity: 1_000_000, plain_percent: 100, audit_rounds: 15 };
     let folder = tempfile::tempdir().unwrap();
     let run = write_clean(SEED, shape, &folder.path().join("run"));
-    // State, and whether it is an error for machines.
+    // The state, and whether the JUnit file reports an error.
     let burned = || {
         let state = failure(&recheck(&run).unwrap(), FailureOf2024::BurnedStamp).state();
         let junit = std::fs::read_to_string(run.junit()).unwrap();
         let case = junit.split("<testcase ").find(|case| case.contains("name=\"burned-stamp ")).unwrap();
         (state, case.contains("<error "))
     };
-    assert_eq!(burned(), ("not tried".to_owned(), false), "nobody stamps, and nobody said that somebody would");
+    assert_eq!(burned(), ("not tried".to_owned(), false), "the run has no stamps, and the scenario expects none");
     let mut facts = RunFacts::read(&run).unwrap();
     facts.provoked.push(FailureOf2024::BurnedStamp.name().to_owned());
     facts.write(&run).unwrap();
-    assert_eq!(burned(), ("unsure".to_owned(), true));
+    assert_eq!(burned(), ("inconclusive".to_owned(), true));
 }

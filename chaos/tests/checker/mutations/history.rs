@@ -1,9 +1,9 @@
-//! Files that are not whole: the tool failed, which is never read as clean, and never as the system's failure.
+//! Incomplete evidence. It is the tool's failure, so the verdict is neither held nor violated.
 
 use super::*;
 
 #[test]
-fn a_missing_call_record_is_never_read_as_clean() {
+fn missing_call_record_is_inconclusive() {
     doubts("V20", |run| {
         let at = run
             .records
@@ -14,19 +14,19 @@ fn a_missing_call_record_is_never_read_as_clean() {
 }
 
 #[test]
-fn a_run_that_did_not_finish_is_never_read_as_clean() {
+fn unfinished_run_is_inconclusive() {
     doubts("V20", |run| run.records.truncate(run.records.len() - 1));
 }
 
 #[test]
-fn a_missing_scan_is_never_read_as_clean() {
+fn missing_scan_is_inconclusive() {
     doubts("V1", |run| {
         run.scans.remove(&2);
     });
 }
 
 #[test]
-fn a_scan_that_cannot_be_read_to_its_end_is_the_tools_failure_and_not_the_systems() {
+fn unreadable_scan_is_inconclusive() {
     for nodes in [&[2][..], &[1, 2, 3]] {
         doubts("V20", |run| {
             for (_, scan) in run.scans.iter_mut().filter(|(node, _)| nodes.contains(node)) {
@@ -37,19 +37,19 @@ fn a_scan_that_cannot_be_read_to_its_end_is_the_tools_failure_and_not_the_system
 }
 
 #[test]
-fn a_hole_in_the_log_is_never_read_as_clean() {
+fn hole_in_the_log_is_inconclusive() {
     doubts("V11", |run| {
         run.log.remove(300);
     });
 }
 
 #[test]
-fn a_log_without_its_beginning_is_the_tools_failure_and_not_the_systems() {
+fn log_without_its_beginning_is_inconclusive() {
     doubts("V11", |run| run.log.retain(|entry| entry.log_index >= 300));
 }
 
 #[test]
-fn a_torn_history_is_never_read_as_clean() {
+fn torn_history_is_inconclusive() {
     let folder = tempfile::tempdir().unwrap();
     let run = clean(SEED, ORDERS, PER_ROUND).write(&folder.path().join("run"));
     let bytes = std::fs::read(run.history()).unwrap();
@@ -60,7 +60,7 @@ fn a_torn_history_is_never_read_as_clean() {
 }
 
 #[test]
-fn a_doubled_return_is_never_read_as_clean() {
+fn duplicate_return_is_inconclusive() {
     doubts("V20", |run| {
         let answer = answer(run, 50, is_issue).clone();
         let end = run.records.len() - 1;
@@ -69,7 +69,7 @@ fn a_doubled_return_is_never_read_as_clean() {
 }
 
 #[test]
-fn a_read_without_its_return_is_never_read_as_clean() {
+fn read_without_return_is_inconclusive() {
     doubts("V20", |run| {
         let op = answer(run, 50, is_issued_order).op;
         run.records.retain(|record| !matches!(record, Record::Return(answer) if answer.op == op));
@@ -77,7 +77,7 @@ fn a_read_without_its_return_is_never_read_as_clean() {
 }
 
 #[test]
-fn a_write_without_its_call_is_the_tools_failure_and_not_the_systems() {
+fn write_without_call_record_is_inconclusive() {
     doubts("V9", |run| {
         let op = answer(run, 500, is_issue).op;
         run.records.retain(|record| !matches!(record, Record::Invoke(invoke) if invoke.op == op));
@@ -85,7 +85,7 @@ fn a_write_without_its_call_is_the_tools_failure_and_not_the_systems() {
 }
 
 #[test]
-fn an_issued_order_whose_placing_the_history_lacks_is_the_tools_failure_and_not_the_systems() {
+fn issued_order_without_its_first_call_is_inconclusive() {
     doubts("V3", |run| {
         let issue = answer(run, 400, is_issue).op;
         let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else { unreachable!() };
@@ -96,7 +96,7 @@ fn an_issued_order_whose_placing_the_history_lacks_is_the_tools_failure_and_not_
 }
 
 #[test]
-fn the_beginning_of_a_clean_history_is_inconclusive_wherever_it_ends() {
+fn every_prefix_of_a_clean_history_is_inconclusive() {
     for (orders, per_round, cuts) in [(400, 24, 150), (ORDERS, PER_ROUND, 20)] {
         let mut run = clean(SEED, orders, per_round);
         let length = run.records.len();
@@ -109,7 +109,7 @@ fn the_beginning_of_a_clean_history_is_inconclusive_wherever_it_ends() {
 }
 
 #[test]
-fn a_replica_that_was_scanned_too_early_is_the_tools_failure_and_not_the_systems() {
+fn replica_scanned_too_early_is_inconclusive() {
     doubts("V1", |run| {
         let items = run.scans.get_mut(&3).unwrap();
         items.truncate(1);
@@ -120,22 +120,22 @@ fn a_replica_that_was_scanned_too_early_is_the_tools_failure_and_not_the_systems
 }
 
 #[test]
-fn a_log_that_was_exported_too_early_is_the_tools_failure_and_not_the_systems() {
+fn log_exported_too_early_is_inconclusive() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.truncate(200);
     let verdict = judged(&run);
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
-    for why in ["answers lie outside the exported log", "reads are good for an index beyond the exported log"] {
+    for why in ["responses name a position outside the exported log", "reads have an index beyond the exported log"] {
         assert!(v11.inconclusive.iter().any(|told| told.contains(why)), "{why}: {v11:?}");
     }
 }
 
 #[test]
-fn a_short_log_excuses_no_answer_from_a_place_where_it_has_something_else() {
+fn short_log_does_not_excuse_a_wrong_position() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.truncate(200);
-    // (Of several orders, for they are judged in lots.)
+    // Use several orders, because they are checked in separate shards.
     let moved = (400..408).map(|nth| {
         let elsewhere = written(answer(&mut run, nth - 380, is_placed)).receipt;
         let answer = answer(&mut run, nth, is_placed);
@@ -150,7 +150,7 @@ fn a_short_log_excuses_no_answer_from_a_place_where_it_has_something_else() {
 }
 
 #[test]
-fn a_run_that_read_nothing_need_not_show_what_reads_would_have_shown() {
+fn run_without_reads_holds() {
     holds(|run| {
         let reads: std::collections::HashSet<OpId> = run
             .records

@@ -1,4 +1,4 @@
-//! What the replicas hold: V1 to V7.
+//! Mutations of the replicas' records (V1 to V7, V18).
 
 use stampede_chaos::proto::admin;
 use stampede_chaos::proto::admin::logged_command::Command as Logged;
@@ -6,7 +6,7 @@ use stampede_chaos::proto::admin::logged_command::Command as Logged;
 use super::*;
 
 #[test]
-fn v1_an_acknowledged_order_that_no_replica_holds() {
+fn v1_acknowledged_order_lost_everywhere() {
     flags(&["V1"], |run| {
         let answer = answer(run, 600, is_issue);
         let (op, first) = (answer.op, serials(answer).first_number);
@@ -20,9 +20,9 @@ fn v1_an_acknowledged_order_that_no_replica_holds() {
     });
 }
 
-/// Large enough to be checked in several stacks of lots, which a small run is not.
+/// Unlike a small run, this one is checked in several groups of shards.
 #[test]
-fn among_200_000_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
+fn mutations_are_found_among_200_000_calls() {
     let shape = Shape { orders: 68_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 2_000 };
     let mut run = clean_of(SEED, shape);
     let [mut deleted, mut one, mut other] = [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
@@ -49,7 +49,7 @@ fn among_200_000_calls_what_is_deleted_doubled_swapped_or_altered_is_found() {
 }
 
 #[test]
-fn v1_and_v13_an_acknowledged_order_that_one_replica_lost() {
+fn v1_v13_acknowledged_order_lost_on_one_replica() {
     flags(&["V1", "V13"], |run| {
         run.scans.get_mut(&3).unwrap().retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
         None
@@ -57,7 +57,7 @@ fn v1_and_v13_an_acknowledged_order_that_one_replica_lost() {
 }
 
 #[test]
-fn v2_a_serial_for_two_orders() {
+fn v2_serial_for_two_orders() {
     flags(&["V2", "V11"], |run| {
         let other = serials(answer(run, 10, is_issue)).clone();
         let answer = answer(run, 400, is_issue);
@@ -67,7 +67,7 @@ fn v2_a_serial_for_two_orders() {
 }
 
 #[test]
-fn v2_a_serial_that_only_a_late_answer_showed_for_another_order() {
+fn v2_duplicate_serial_in_a_late_response() {
     flags(&["V2"], |run| {
         let at_ns = run
             .records
@@ -87,7 +87,7 @@ fn v2_a_serial_that_only_a_late_answer_showed_for_another_order() {
 }
 
 #[test]
-fn v3_a_code_that_does_not_verify() {
+fn v3_wrong_printed_code() {
     flags(&["V3"], |run| {
         let answer = answer(run, 77, is_issue);
         serials(answer).codes.fold ^= 1;
@@ -95,7 +95,8 @@ fn v3_a_code_that_does_not_verify() {
     });
 }
 
-/// All payments in one batch, of more codes than an answer has room for; the last answer to a repeated notice has none.
+/// Puts all payments in one batch, which may exceed its budget of codes, and removes the codes from
+/// the last response to a repeated notification.
 fn a_batch_beyond_its_codes(orders: u32) -> Run {
     let mut run = clean(SEED, orders, 24);
     for record in &mut run.records {
@@ -112,7 +113,7 @@ fn a_batch_beyond_its_codes(orders: u32) -> Run {
 }
 
 #[test]
-fn v3_v8_and_v17_an_answer_to_a_batch_may_lack_codes_beyond_its_bound_and_no_sooner() {
+fn v3_v8_v17_batch_may_omit_codes_only_beyond_its_budget() {
     let verdict = judged(&a_batch_beyond_its_codes(12_000));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     let verdict = judged(&a_batch_beyond_its_codes(3_000));
@@ -122,7 +123,7 @@ fn v3_v8_and_v17_an_answer_to_a_batch_may_lack_codes_beyond_its_bound_and_no_soo
 }
 
 #[test]
-fn v3_an_answer_to_a_call_of_its_own_that_lacks_its_codes() {
+fn v3_single_call_without_codes() {
     flags(&["V3"], |run| {
         let answer = answer(run, 77, is_issue);
         serials(answer).codes = CodesSeen::default();
@@ -131,7 +132,7 @@ fn v3_an_answer_to_a_call_of_its_own_that_lacks_its_codes() {
 }
 
 #[test]
-fn v3_a_serial_outside_its_series() {
+fn v3_serial_outside_its_series() {
     flags(&["V3"], |run| {
         let codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY);
         let answer = answer(run, 77, is_issue);
@@ -143,7 +144,7 @@ fn v3_a_serial_outside_its_series() {
 }
 
 #[test]
-fn v4_a_series_that_counts_one_stamp_too_many() {
+fn v4_series_counts_one_stamp_too_many() {
     flags(&["V4"], |run| {
         for scan in run.scans.values_mut() {
             for item in scan {
@@ -157,7 +158,7 @@ fn v4_a_series_that_counts_one_stamp_too_many() {
 }
 
 #[test]
-fn v5_a_payment_that_was_issued_and_owed_back() {
+fn v5_payment_both_issued_and_refunded() {
     flags(&["V5", "V8", "V17"], |run| {
         let answer = answer(run, 30, is_repeated_issue);
         written(answer).answer = WriteAnswer::Recorded { outcome: PaymentOutcome::AlreadyPaid, serials: None };
@@ -166,7 +167,7 @@ fn v5_a_payment_that_was_issued_and_owed_back() {
 }
 
 #[test]
-fn v6_sums_that_miss_one_rupiah() {
+fn v6_totals_off_by_one_rupiah() {
     flags(&["V6"], |run| {
         let sample = run.records.iter_mut().rev().find_map(|record| match record {
             Record::Status(sample) => sample.totals.as_mut(),
@@ -190,7 +191,7 @@ fn scanned_order(items: &mut [admin::ScanLedgerResponse]) -> &mut stampede_chaos
 }
 
 #[test]
-fn v1_a_record_that_is_not_what_the_log_makes_it() {
+fn v1_record_differs_from_the_log() {
     flags(&["V1"], |run| {
         in_scans(run, |items| scanned_order(items).placed_at_ms += 1);
         None
@@ -258,7 +259,7 @@ fn v1_each_kind_of_record_is_compared_with_the_log() {
 }
 
 #[test]
-fn v1_an_acknowledgement_from_beyond_what_any_replica_has() {
+fn v1_acknowledgement_beyond_every_replica() {
     flags(&["V1", "V11"], |run| {
         let beyond = last_index(run) + 5;
         let answer = answer(run, 900, is_placed);
@@ -268,7 +269,7 @@ fn v1_an_acknowledgement_from_beyond_what_any_replica_has() {
 }
 
 #[test]
-fn v1_a_record_that_nothing_in_the_log_made() {
+fn v1_record_not_in_the_log() {
     flags(&["V1"], |run| {
         in_scans(run, |items| {
             let mut made_up = scanned_order(items).clone();
@@ -282,9 +283,9 @@ fn v1_a_record_that_nothing_in_the_log_made() {
 }
 
 #[test]
-fn v1_a_payment_that_only_an_unknown_call_made_and_no_replica_kept() {
+fn v1_unacknowledged_payment_lost() {
     flags(&["V1"], |run| {
-        // Nobody was told of it: the log alone has it.
+        // No response reports it. Only the log has it.
         let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         for record in &mut run.records {
@@ -306,7 +307,7 @@ fn v1_a_payment_that_only_an_unknown_call_made_and_no_replica_kept() {
 }
 
 #[test]
-fn v3_and_v9_an_order_that_nobody_placed() {
+fn v3_v9_order_that_no_client_placed() {
     flags(&["V9", "V3"], |run| {
         let issue = answer(run, 400, is_issue).op;
         let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else { unreachable!() };
@@ -325,7 +326,7 @@ fn v3_and_v9_an_order_that_nobody_placed() {
 }
 
 #[test]
-fn v5_a_scan_with_an_issued_order_whose_payment_is_owed_back() {
+fn v5_scanned_issued_order_with_refund_due() {
     flags(&["V5"], |run| {
         in_scans(run, |items| {
             let payment = items.iter_mut().find_map(|item| match &mut item.item {
@@ -339,7 +340,7 @@ fn v5_a_scan_with_an_issued_order_whose_payment_is_owed_back() {
 }
 
 #[test]
-fn v5_a_scan_with_a_key_that_is_there_twice() {
+fn v5_duplicate_key_in_a_scan() {
     let kinds: [fn(&Item) -> bool; 5] = [
         |item| matches!(item, Item::Order(_)),
         |item| matches!(item, Item::Payment(_)),
@@ -359,7 +360,7 @@ fn v5_a_scan_with_a_key_that_is_there_twice() {
 }
 
 #[test]
-fn v7_a_charge_that_was_accepted_and_is_not_in_the_ledger() {
+fn v7_accepted_charge_missing_from_the_ledger() {
     flags(&["V7", "V1"], |run| {
         let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
@@ -373,7 +374,7 @@ fn v7_a_charge_that_was_accepted_and_is_not_in_the_ledger() {
     });
 }
 
-/// Of the provider's books.
+/// The n-th charge in the provider's records.
 fn charged(run: &mut Run, n: usize) -> &mut ProviderEvent {
     let charges = run.records.iter_mut().filter_map(|record| match record {
         Record::Provider(event) if event.step == ProviderStep::ChargeAccepted => Some(event),
@@ -383,7 +384,7 @@ fn charged(run: &mut Run, n: usize) -> &mut ProviderEvent {
 }
 
 #[test]
-fn v7_a_charge_whose_notice_was_refused_for_good() {
+fn v7_charge_with_refused_notification() {
     flags(&["V7"], |run| {
         let answer = answer(run, 600, is_issue);
         let (op, place) = (answer.op, Some(written(answer).receipt.place));
@@ -399,7 +400,7 @@ pub(super) fn is_payment(item: &admin::ScanLedgerResponse, wanted: &PaymentName)
 }
 
 #[test]
-fn v7_a_payment_of_another_amount_than_was_charged() {
+fn v7_payment_differs_from_its_charge() {
     flags(&["V7"], |run| {
         charged(run, 500).amount_idr += 500;
         None
@@ -407,7 +408,7 @@ fn v7_a_payment_of_another_amount_than_was_charged() {
 }
 
 #[test]
-fn v7_a_payment_that_nobody_was_charged_for() {
+fn v7_payment_without_charge() {
     flags(&["V7"], |run| {
         let payment = charged(run, 500).payment.clone();
         run.records.retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment));
@@ -415,7 +416,7 @@ fn v7_a_payment_that_nobody_was_charged_for() {
     });
 }
 
-/// A payment of which the books have nothing but its charge and its notices.
+/// A payment for which the provider recorded only a charge and its notifications.
 fn never_paid_back(run: &Run) -> PaymentName {
     let books =
         || run.records.iter().filter_map(|record| if let Record::Provider(event) = record { Some(event) } else { None });
@@ -424,7 +425,7 @@ fn never_paid_back(run: &Run) -> PaymentName {
 }
 
 #[test]
-fn v7_books_that_lack_a_charge_they_have_notices_of_are_never_read_as_clean() {
+fn v7_notification_without_charge_is_inconclusive() {
     doubts("V7", |run| {
         let payment = never_paid_back(run);
         run.records.retain(|record| {
@@ -434,7 +435,7 @@ fn v7_books_that_lack_a_charge_they_have_notices_of_are_never_read_as_clean() {
 }
 
 #[test]
-fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
+fn v7_unanswered_notification_without_charge_is_inconclusive() {
     doubts("V7", |run| {
         let payment = never_paid_back(run);
         let is_lost = |step: &ProviderStep| matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. });
@@ -444,7 +445,7 @@ fn v7_a_notice_that_was_sent_and_never_answered_is_in_the_books_too() {
 }
 
 #[test]
-fn v7_a_notice_whose_answer_is_noted_for_another_payment_is_in_the_books_too() {
+fn v7_notification_answered_under_another_id_is_inconclusive() {
     doubts("V7", |run| {
         let payment = never_paid_back(run);
         run.records.retain_mut(|record| match record {
@@ -460,9 +461,10 @@ fn v7_a_notice_whose_answer_is_noted_for_another_payment_is_in_the_books_too() {
 }
 
 #[test]
-fn v18_an_order_that_a_jump_of_the_leaders_clock_let_expire() {
+fn v18_clock_jump_expires_orders_early() {
     flags(&["V18"], |run| {
-        // Right behind an entry of new orders: in the place of the first payment, and they all still wait.
+        // Replace the first payment after an entry of new orders, while all of them still await
+        // payment.
         let is_order = |command: &admin::LoggedCommand| matches!(command.command, Some(Logged::PlaceOrder(_)));
         let has_orders = |entry: &admin::ExportLogResponse| entry.commands.len() > 1 && entry.commands.iter().all(is_order);
         let at = run.log.iter().position(has_orders).unwrap() + 1;
@@ -473,10 +475,10 @@ fn v18_an_order_that_a_jump_of_the_leaders_clock_let_expire() {
 }
 
 #[test]
-fn v18_an_order_whose_time_was_over_long_ago_and_that_keeps_its_stamps() {
+fn v18_overdue_order_keeps_its_stamps() {
     const LATER_MS: i64 = 70_000;
     let mut run = clean(SEED, ORDERS, PER_ROUND);
-    // The ledger's time goes on behind the last order, which nobody paid, and nothing expires.
+    // The ledger's time advances past the window of the last, unpaid order, and nothing expires.
     let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
     let (log_index, proposed_at_ms) = (last.log_index + 1, last.proposed_at_ms + LATER_MS);
     run.log.push(admin::ExportLogResponse { log_index, proposed_at_ms, commands: Vec::new(), ..last });
@@ -497,7 +499,7 @@ fn v18_an_order_whose_time_was_over_long_ago_and_that_keeps_its_stamps() {
 }
 
 #[test]
-fn v6_sums_that_balance_and_are_not_what_the_log_makes_them() {
+fn v6_balanced_totals_differ_from_the_log() {
     flags(&["V6"], |run| {
         let sample = run.records.iter_mut().rev().find_map(|record| match record {
             Record::Status(sample) => sample.totals.as_mut(),

@@ -1,9 +1,9 @@
-//! Pages of an auditor's lists: V11.
+//! Mutations of the pages of an auditor's lists (V11).
 
 use super::*;
 
 #[test]
-fn v11_a_list_that_leaves_out_an_order() {
+fn v11_list_omits_an_order() {
     flags(&["V11"], |run| {
         let answer = answer(run, 3, is_list_of_orders);
         listed_orders(answer).remove(1);
@@ -12,7 +12,7 @@ fn v11_a_list_that_leaves_out_an_order() {
 }
 
 #[test]
-fn v11_a_list_that_shows_an_order_as_it_was_before() {
+fn v11_list_shows_an_outdated_order() {
     flags(&["V11"], |run| {
         let answer = answer(run, 3, is_list_of_orders);
         listed_orders(answer)[1].settled_at_ms -= 1;
@@ -21,7 +21,7 @@ fn v11_a_list_that_shows_an_order_as_it_was_before() {
 }
 
 #[test]
-fn v11_pages_of_one_list_that_are_of_two_indexes() {
+fn v11_pages_have_different_indexes() {
     flags(&["V11"], |run| {
         let is_second =
             |request: &Request| matches!(request, Request::ListOrders(list) if list.as_of.is_some_and(|index| index > 10));
@@ -37,7 +37,7 @@ fn v11_pages_of_one_list_that_are_of_two_indexes() {
 }
 
 #[test]
-fn v11_a_list_of_payments_that_leaves_one_out() {
+fn v11_list_omits_a_payment() {
     flags(&["V11"], |run| {
         let answer = answer(run, 3, is_list_of_payments);
         let Outcome::Read(Read { answer: ReadAnswer::Payments { payments, .. }, .. }) = &mut answer.outcome else {

@@ -1,8 +1,8 @@
-//! A node that lost its disk: V19 over a whole run, and what else must not take it for a fault of the system.
+//! Runs in which a node lost its disk. V19 checks the rejoin, and no other check may object to it.
 
 use super::*;
 
-/// What was done to the first node that was killed was that its disk was emptied. From when it was started again.
+/// Turns the first kill into a lost disk. Returns the node and the time of its restart.
 fn lost_its_disk(run: &mut Run) -> (u16, u64) {
     let mut lost = None;
     for record in &mut run.records {
@@ -14,7 +14,7 @@ fn lost_its_disk(run: &mut Run) -> (u16, u64) {
         }
     }
     run.facts.required_faults.clear();
-    let (_, node) = lost.expect("somebody was killed");
+    let (_, node) = lost.expect("a node was killed");
     let started = run.records.iter().find_map(|record| match record {
         Record::Process(ProcessEvent { at_ns, node: of, step: ProcessStep::Started { pid: 9 } }) if *of == node => Some(*at_ns),
         _ => None,
@@ -22,7 +22,7 @@ fn lost_its_disk(run: &mut Run) -> (u16, u64) {
     (node, started.expect("it was started again"))
 }
 
-/// What it says of itself from then on.
+/// The node's statuses from that time on.
 fn its_own(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &mut StatusSample> {
     run.records.iter_mut().filter_map(move |record| match record {
         Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => Some(&mut **sample),
@@ -30,7 +30,7 @@ fn its_own(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &
     })
 }
 
-/// As a new member, which is a learner at first.
+/// Makes the node a new member that starts as a learner.
 fn comes_back_anew(run: &mut Run, lost: (u16, u64)) {
     for (nth, sample) in its_own(run, lost).enumerate() {
         sample.member = Appended(4);
@@ -41,7 +41,7 @@ fn comes_back_anew(run: &mut Run, lost: (u16, u64)) {
 }
 
 #[test]
-fn v19_a_node_that_goes_on_without_its_disk_as_if_it_had_it() {
+fn v19_wiped_node_continues_under_its_old_id() {
     flags(&["V19"], |run| {
         lost_its_disk(run);
         None
@@ -49,7 +49,7 @@ fn v19_a_node_that_goes_on_without_its_disk_as_if_it_had_it() {
 }
 
 #[test]
-fn v19_a_new_member_that_never_gets_its_vote() {
+fn v19_new_member_never_becomes_a_voter() {
     flags(&["V19"], |run| {
         let lost = lost_its_disk(run);
         comes_back_anew(run, lost);
@@ -59,11 +59,11 @@ fn v19_a_new_member_that_never_gets_its_vote() {
 }
 
 #[test]
-fn a_node_that_comes_back_as_a_new_member_is_as_it_should_be() {
+fn wiped_node_that_rejoins_as_a_new_member_holds() {
     let verdict = holds(|run| {
         let lost = lost_its_disk(run);
         comes_back_anew(run, lost);
-        // It had nothing when it was started.
+        // It started with no state.
         let first = its_own(run, lost).next().unwrap();
         (first.member, first.role, first.term, first.voted_for, first.leader) =
             (Appended(u64::from(lost.0)), NodeRole::Uninitialized, 0, 0, 0);

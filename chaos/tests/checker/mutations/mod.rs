@@ -1,4 +1,5 @@
-//! The judge is judged: a clean run is held, and one altered record is flagged, by the right name, pointing at the guilty call.
+//! Mutation tests of the checker. A clean run holds. After one record is altered, the right
+//! invariant is violated and names the offending call.
 
 mod after_issue;
 mod calls;
@@ -38,8 +39,8 @@ fn summary(verdict: &Verdict) -> String {
     broken.map(|finding| format!("{} {:?} {:?}\n", finding.id, finding.shown, finding.inconclusive)).collect()
 }
 
-/// Alters a clean run and expects each of `ids` to be violated; the first must point at call `guilty`, if there is one.
-/// It must be a safety violation, so that `--fail-on safety` fails too.
+/// Alters a clean run and expects each of `ids` to be violated. The first must name the call that
+/// `alter` returns, if any, and must be a safety violation, so that `--fail-on safety` fails too.
 fn flags(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
     let verdict = violated(ids, alter);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
@@ -183,8 +184,8 @@ fn clean_runs_are_held() {
     }
 }
 
-/// How many things each check looks at in one clean run, as it was when every planted change was found. A check that comes to look at
-/// less would be as silent as one that finds nothing.
+/// The number of items that each check examines in one clean run, as it was when every mutation was
+/// found. A check that came to examine less would otherwise go unnoticed.
 const CHECKED: [(&str, u64); 22] = [
     ("V1", 5_494),
     ("V2", 6_997),
@@ -209,11 +210,11 @@ const CHECKED: [(&str, u64); 22] = [
     ("V21", 203),
     ("V22", 2_292),
 ];
-/// Of the failures of 2024, in their order.
+/// The same for the failures of 2024, in order.
 const FAILURES_CHECKED: [u64; 5] = [1_030, 89, 0, 1, 40];
 
 #[test]
-fn each_check_looks_at_all_that_the_clean_run_has() {
+fn each_check_examines_the_whole_clean_run() {
     let verdict = judged(&clean(SEED, 1_000, 24));
     assert!(verdict.invariants.iter().all(|finding| finding.violations == 0), "{}", summary(&verdict));
     let checked: Vec<(&str, u64)> = verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
@@ -222,7 +223,7 @@ fn each_check_looks_at_all_that_the_clean_run_has() {
 }
 
 #[test]
-fn the_reports_say_what_the_verdict_says() {
+fn reports_match_the_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let mut made = clean(SEED, ORDERS, PER_ROUND);
     shown_order(answer(&mut made, 77, is_issued_order)).serials.as_mut().unwrap().codes.fold ^= 1;
@@ -241,11 +242,11 @@ fn the_reports_say_what_the_verdict_says() {
     let junit = std::fs::read_to_string(run.junit()).unwrap();
     assert!(junit.contains("tests=\"27\"") && junit.contains("failures=\"1\""), "{junit}");
     let page = std::fs::read_to_string(run.report()).unwrap();
-    assert!(page.contains("<h1 class=\"violated\">violated</h1>") && page.contains("the printed codes are not those"));
+    assert!(page.contains("<h1 class=\"violated\">violated</h1>") && page.contains("the printed codes do not match"));
     assert!(!page.contains("http"), "the page needs no network");
 }
 
-/// Records of a call that came after all others, before the end mark.
+/// Appends a call after all others, before the end mark.
 fn append(run: &mut Run, at_ns: u64, purpose: Purpose, request: Request, ended_ns: u64, outcome: Outcome) -> OpId {
     let op = OpId(run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1);
     let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 5_000, node: 1, purpose, batch: 0, request };

@@ -1,9 +1,9 @@
-//! Notices of payment gateways, genuine and forged: V9, V17.
+//! Mutations of genuine and forged webhook notifications (V9, V17).
 
 use super::*;
 
 #[test]
-fn v17_a_notice_that_was_accepted_without_a_word_of_where_the_money_is() {
+fn v17_notification_accepted_without_a_log_position() {
     flags(&["V17", "V11"], |run| {
         let answer = answer(run, 50, is_noticed);
         let promised = WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
@@ -13,7 +13,7 @@ fn v17_a_notice_that_was_accepted_without_a_word_of_where_the_money_is() {
 }
 
 #[test]
-fn v17_a_forged_notice_that_was_accepted() {
+fn v17_forged_notification_accepted() {
     flags(&["V17"], |run| {
         let genuine = answer(run, 5, is_noticed).outcome.clone();
         let answer = answer(run, 3, is_forged);
@@ -23,7 +23,7 @@ fn v17_a_forged_notice_that_was_accepted() {
 }
 
 #[test]
-fn v9_a_forged_notice_that_was_read() {
+fn v9_forged_notification_processed() {
     flags(&["V9"], |run| {
         let answer = answer(run, 3, is_forged);
         let place = Some(Place { log_index: 7, offset: 0 });
@@ -33,7 +33,7 @@ fn v9_a_forged_notice_that_was_read() {
 }
 
 #[test]
-fn v9_a_genuine_notice_that_was_taken_for_a_forgery() {
+fn v9_genuine_notification_refused_as_forged() {
     flags(&["V9"], |run| {
         let answer = answer(run, 50, is_noticed);
         answer.outcome = Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
@@ -42,7 +42,7 @@ fn v9_a_genuine_notice_that_was_taken_for_a_forgery() {
 }
 
 #[test]
-fn v9_an_effect_of_a_forged_notice() {
+fn v9_forged_notification_took_effect() {
     flags(&["V9"], |run| {
         let op = answer(run, 500, is_issue).op;
         let calls = run.records.iter_mut().filter_map(|record| match record {

@@ -50,7 +50,7 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
 }
 
 #[test]
-fn a_safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
+fn safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
     let (_folder, run) = written_run(|run| {
         answer_late_after_the_last_kill(run);
         written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
@@ -73,7 +73,7 @@ fn missing_evidence_in_a_slow_run_is_inconclusive_with_fail_on_safety() {
 }
 
 #[test]
-fn a_verdict_without_the_two_parts_counts_as_a_whole() {
+fn older_verdict_without_the_two_parts_counts_as_a_whole() {
     let (_folder, run) = written_run(answer_late_after_the_last_kill);
     tool("recheck", &run, &[]);
     let mut older = verdict_json(&run);

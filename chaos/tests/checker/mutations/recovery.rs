@@ -1,12 +1,12 @@
-//! How soon the cluster served again after a fault: V14 and V15.
+//! Mutations of the recovery after a fault (V14, V15).
 
 use super::*;
 
 #[test]
-fn v14_writes_that_came_back_too_late() {
+fn v14_writes_resume_too_late() {
     misses(&["V14"], |run| {
         run.facts.bounds.first_success_ms = 100;
-        // Who was answered 300 ms after the kill had not waited for it to call.
+        // Calls that completed 300 ms after the kill now appear to have been sent before it.
         let killed_ns = last_kill_ns(run);
         for record in &mut run.records {
             if let Record::Invoke(invoke) = record
@@ -23,7 +23,7 @@ fn v14_writes_that_came_back_too_late() {
 }
 
 #[test]
-fn v14_latency_that_stays_high_after_a_fault() {
+fn v14_latency_stays_high() {
     misses(&["V14"], |run| {
         answer_late_after_the_last_kill(run);
         None
@@ -31,7 +31,7 @@ fn v14_latency_that_stays_high_after_a_fault() {
 }
 
 #[test]
-fn v14_service_that_was_back_and_went_away_again() {
+fn v14_writes_stall_after_recovery() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.facts.bounds.first_success_ms = 500;
     let gone_ns = last_kill_ns(&run) + 800_000_000;
@@ -44,7 +44,7 @@ fn v14_service_that_was_back_and_went_away_again() {
     }
     let verdict = judged(&run);
     let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
-    assert!(shown.any(|shown| shown.text.contains("beside a healthy majority")), "{}", summary(&verdict));
+    assert!(shown.any(|shown| shown.text.contains("although a majority was healthy")), "{}", summary(&verdict));
 }
 
 pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {
@@ -60,19 +60,19 @@ pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {
     }
 }
 
-/// `offset_ms` from the last kill on.
+/// Adds a sync of the machine's disk, `offset_ms` after the last kill.
 fn sync_of_the_machine(run: &mut Run, offset_ms: i64, took_ms: u64) {
     let at_ns = last_kill_ns(run).saturating_add_signed(offset_ms * 1_000_000);
     run.records.push(Record::MachineSync(MachineSync { at_ns, took_ns: took_ms * 1_000_000 }));
 }
 
 #[test]
-fn v14_a_machine_whose_own_disk_stands_still_does_not_show_that_the_system_was_late() {
+fn v14_stalled_machine_disk_is_inconclusive() {
     cannot_measure("V14", |run| {
         answer_late_after_the_last_kill(run);
         sync_of_the_machine(run, 1_000, 400);
     });
-    // It began before the kill and went on behind it.
+    // The sync began before the kill and lasted beyond it.
     cannot_measure("V14", |run| {
         answer_late_after_the_last_kill(run);
         sync_of_the_machine(run, -500, 900);
@@ -80,7 +80,7 @@ fn v14_a_machine_whose_own_disk_stands_still_does_not_show_that_the_system_was_l
 }
 
 #[test]
-fn v14_a_machine_whose_disk_is_quick_where_the_system_is_late_excuses_nothing() {
+fn v14_fast_machine_disk_excuses_nothing() {
     misses(&["V14"], |run| {
         answer_late_after_the_last_kill(run);
         sync_of_the_machine(run, 1_000, 150);
@@ -91,7 +91,7 @@ fn v14_a_machine_whose_disk_is_quick_where_the_system_is_late_excuses_nothing() 
 }
 
 #[test]
-fn v14_what_the_tool_sent_too_late_is_not_the_systems_latency() {
+fn v14_late_tool_is_inconclusive() {
     cannot_measure("V14", |run| {
         let killed_ns = last_kill_ns(run);
         for record in &mut run.records {
@@ -105,7 +105,7 @@ fn v14_what_the_tool_sent_too_late_is_not_the_systems_latency() {
 }
 
 #[test]
-fn v14_a_tool_that_sends_nothing_shows_nothing() {
+fn v14_idle_tool_is_inconclusive() {
     cannot_measure("V14", |run| {
         let killed_ns = last_kill_ns(run);
         // Whatever clients did after the last kill, they did three seconds later.
@@ -150,7 +150,7 @@ fn v14_no_fresh_write_succeeds() {
 }
 
 #[test]
-fn v14_a_run_that_is_sold_out_is_not_dead() {
+fn v14_sold_out_run_holds() {
     let run = clean_with(SEED, ORDERS, PER_ROUND, ORDERS.into());
     let verdict = judged(&run);
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
@@ -158,20 +158,20 @@ fn v14_a_run_that_is_sold_out_is_not_dead() {
 }
 
 #[test]
-fn v14_bounds_that_no_fault_leaves_time_to_break_show_nothing() {
+fn v14_untestable_bounds_are_inconclusive() {
     cannot_measure("V14", |run| {
         (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (60_000, 60_000);
     });
 }
 
 #[test]
-fn v14_each_of_its_bounds_needs_a_fault_that_leaves_time_to_break_it() {
+fn v14_each_bound_needs_time_to_be_tested() {
     cannot_measure("V14", |run| run.facts.bounds.first_success_ms = 60_000);
     cannot_measure("V14", |run| run.facts.bounds.p99_recovery_ms = 60_000);
 }
 
 #[test]
-fn v14_without_writes_before_the_first_fault_no_latency_is_back_at_theirs() {
+fn v14_missing_baseline_is_inconclusive() {
     cannot_measure("V14", |run| {
         for record in &mut run.records {
             if let Record::Fault(event) = record
@@ -184,8 +184,9 @@ fn v14_without_writes_before_the_first_fault_no_latency_is_back_at_theirs() {
 }
 
 #[test]
-fn v14_the_end_of_the_arrivals_ends_the_last_window() {
-    // The last kill leaves two seconds of arrivals, and a heal that comes long after them adds nothing.
+fn v14_last_arrival_ends_the_last_window() {
+    // The last kill leaves two seconds of arrivals, and a heal that comes long after them adds
+    // nothing.
     cannot_measure("V14", |run| {
         (run.facts.bounds.first_success_ms, run.facts.bounds.p99_recovery_ms) = (4_000, 4_000);
         let heal_ns = heal_ns(run);
@@ -202,7 +203,7 @@ fn v14_the_end_of_the_arrivals_ends_the_last_window() {
 }
 
 #[test]
-fn v15_a_cluster_that_recovers_is_whole_again() {
+fn v15_recovered_cluster_holds() {
     let verdict = holds(|run| {
         asks_for_no_lasting_damage(run);
     });
@@ -211,10 +212,10 @@ fn v15_a_cluster_that_recovers_is_whole_again() {
 }
 
 #[test]
-fn v15_buyers_who_are_served_late_long_after_the_last_fault() {
+fn v15_service_stays_slow() {
     misses(&["V15"], |run| {
         let from_ns = asks_for_no_lasting_damage(run);
-        // What clients asked for then they had wanted long before: they wait behind a queue.
+        // Every response from then on is late, as if it waited behind a backlog.
         for record in &mut run.records {
             if let Record::Return(answer) = record
                 && answer.at_ns > from_ns
@@ -226,7 +227,7 @@ fn v15_buyers_who_are_served_late_long_after_the_last_fault() {
     });
 }
 
-/// Some time after the last fault, and before the last buyers came.
+/// Sets V15's bound, and returns the start of the period that V15 checks.
 fn asks_for_no_lasting_damage(run: &mut Run) -> u64 {
     const WHOLE_AGAIN_MS: u64 = 100;
     run.facts.bounds.whole_again_ms = Some(WHOLE_AGAIN_MS);

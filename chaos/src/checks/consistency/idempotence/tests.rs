@@ -1,4 +1,4 @@
-//! What the check of `idempotence` catches, and what it lets pass.
+//! Tests of the idempotence checks (V8, V17).
 
 use smallvec::SmallVec;
 
@@ -27,14 +27,14 @@ fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
     (1..).zip(called).map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone())).collect()
 }
 
-/// How much was looked at, and the ops that each violation names.
+/// Returns the number of items checked, and the ops that each violation names.
 fn same_id(called: &[(Request, Outcome)]) -> (u64, Vec<Vec<u64>>) {
     let finding = judged(&Evidence::default(), &lot(calls(called)), same_id_same_answer);
     (finding.checked, finding.shown.into_iter().map(|shown| shown.ops).collect())
 }
 
 #[test]
-fn one_id_has_one_body_and_one_answer_and_one_first_execution() {
+fn id_has_one_body_one_response_and_one_first_execution() {
     let other_answer = || written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 60_020 });
     type Row = ([(Request, Outcome); 2], u64, &'static [&'static [u64]]);
     let rows: [Row; 10] = [
@@ -43,11 +43,11 @@ fn one_id_has_one_body_and_one_answer_and_one_first_execution() {
         ([(place(3), placed(5)), (place(3), replayed(other_answer()))], 1, &[&[1, 2]]),
         ([(place(3), placed(5)), (place(2), replayed(placed(5)))], 1, &[&[1, 2]]),
         ([(place(3), placed(5)), (place(3), placed(5))], 1, &[&[1, 2]]),
-        // Another body is refused, and the same one never again once it was accepted.
+        // A different body is refused. The same body is never refused once it was accepted.
         ([(place(3), placed(5)), (place(2), refused("ORDER_ID_REUSED"))], 1, &[]),
         ([(place(3), placed(5)), (place(3), refused("STOCK_EXHAUSTED"))], 0, &[&[1, 2]]),
         ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(10))], 0, &[]),
-        // Two answers from one place are V11's.
+        // V11 checks two responses with one log position.
         ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(9))], 0, &[]),
         ([(place(3), placed(5)), (place(2), unknown())], 0, &[]),
     ];
@@ -59,7 +59,7 @@ fn one_id_has_one_body_and_one_answer_and_one_first_execution() {
 }
 
 #[test]
-fn a_late_answer_is_of_the_same_call() {
+fn late_response_belongs_to_the_same_call() {
     let mut ops = calls(&[(place(3), placed(5))]);
     let late = Answered { is_late: true, ..ops[0].answers[0].clone() };
     ops[0].answers.push(late);
@@ -68,19 +68,19 @@ fn a_late_answer_is_of_the_same_call() {
 }
 
 #[test]
-fn two_answers_that_read_alike_are_told_to_differ_in_their_codes() {
+fn violation_says_when_only_the_codes_differ() {
     let stamped =
         |log_index, number, code: &str| written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() });
     let names_codes = |second| {
         let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
         let both = lot(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
-        judged(&Evidence::default(), &both, same_id_same_answer).shown[0].text.ends_with("with other codes")
+        judged(&Evidence::default(), &both, same_id_same_answer).shown[0].text.ends_with("with different codes")
     };
     assert_eq!([stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes), [true, false, false]);
 }
 
 #[test]
-fn answers_are_the_same_but_for_codes_that_one_of_them_lacks() {
+fn omitted_codes_do_not_make_responses_differ() {
     let with = |count, fold| {
         let serials = Some(SerialsSeen { codes: CodesSeen { count, fold }, ..serials() });
         WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials }
@@ -104,7 +104,7 @@ fn answers_are_the_same_but_for_codes_that_one_of_them_lacks() {
 }
 
 #[test]
-fn each_kind_of_write_has_an_id_of_its_own() {
+fn each_kind_of_write_has_its_own_id() {
     let document = [7; 32];
     let settle = |amount_idr| Request::SettleRefund { payment: name("one"), amount_idr, reference: "back".into() };
     let policy = |void_window_ms| Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms };
@@ -137,7 +137,7 @@ fn each_kind_of_write_has_an_id_of_its_own() {
 }
 
 #[test]
-fn a_notice_that_was_accepted_is_never_refused_after_that() {
+fn accepted_notification_is_never_refused_later() {
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
     let mut evidence = Evidence::default();
     evidence.log.hole = Some("there is none".into());
@@ -148,7 +148,7 @@ fn a_notice_that_was_accepted_is_never_refused_after_that() {
 }
 
 #[test]
-fn notices_that_the_gateway_did_not_sign_are_accepted_by_nobody() {
+fn forged_notification_is_never_accepted() {
     let accepted = || written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
     for (outcome, violations) in [(accepted(), 1), (refused("FORGED"), 0), (unknown(), 0)] {
         let mut ops = calls(&[(pay("one"), outcome.clone())]);
@@ -162,10 +162,10 @@ fn notices_that_the_gateway_did_not_sign_are_accepted_by_nobody() {
 }
 
 #[test]
-fn a_notice_is_looked_for_in_a_whole_log_up_to_its_last_entry() {
+fn notification_is_looked_up_only_within_a_complete_log() {
     for (hole, log_index, violations) in [(None, 5, 1), (None, 6, 0), (Some("a gap"), 5, 0)] {
         let mut evidence = Evidence::default();
-        // It ends at 5, and holds no notice.
+        // The log ends at index 5 and holds no notification.
         evidence.log.first_index = 6;
         evidence.log.hole = hole.map(String::from);
         let ops = calls(&[(pay("one"), written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }))]);

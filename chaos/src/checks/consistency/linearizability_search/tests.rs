@@ -1,4 +1,4 @@
-//! What the check of `search` catches, and what it lets pass.
+//! Tests of the linearizability search.
 
 use super::*;
 use crate::checks::fixtures::{FIRST_NUMBER, ORDER, call, order, pay, place, read, refused, serials, unknown, written};
@@ -56,7 +56,7 @@ fn told(request: Request, reason: &str) -> Called {
     (request, refused(reason))
 }
 
-/// One after the other.
+/// Calls that do not overlap in time.
 fn in_turn(called: &[Called]) -> Vec<Op> {
     let ops =
         (1..).zip(called).map(|(op, (request, outcome))| call(op, [op * 10, op * 10 + 5], request.clone(), outcome.clone()));
@@ -67,7 +67,7 @@ fn explained(ops: &[Op]) -> Option<bool> {
     explain(&calls(&ops.iter().collect::<Vec<_>>()))
 }
 
-/// The last call, after those that lead to each state: in which of them it can be explained.
+/// The states in which `last` is possible as the next call.
 fn explained_in(last: &Called) -> Vec<&'static str> {
     let paths = [
         ("nothing", vec![]),
@@ -88,13 +88,13 @@ fn explained_in(last: &Called) -> Vec<&'static str> {
 const ALL: [&str; 7] = ["nothing", "waiting", "expired", "cancelled", "issued", "stamped", "voided"];
 
 #[test]
-fn a_write_succeeds_in_these_states_alone() {
+fn write_succeeds_only_in_valid_states() {
     use PaymentOutcome::{AlreadyPaid, Applied, NoStock, OrderCancelled, OrderUnknown, OrderVoided, WrongAmount};
     let rows: [(Called, &[&str]); 22] = [
         (placed(), &ALL),
         ((place(2), placed().1), &["nothing"]),
         (cancelled(), &["waiting", "cancelled"]),
-        // (What waits may expire at any time.)
+        // An unpaid order may expire at any time.
         (paid("two", Applied, Some(FIRST_NUMBER)), &["waiting", "expired"]),
         (issued(), &["waiting", "expired", "issued", "stamped", "voided"]),
         (paid("one", Applied, Some(FIRST_NUMBER + 1)), &["waiting", "expired"]),
@@ -121,7 +121,7 @@ fn a_write_succeeds_in_these_states_alone() {
 }
 
 #[test]
-fn a_call_is_refused_in_these_states_alone() {
+fn refusal_is_possible_only_in_matching_states() {
     let rows: [(Called, &[&str]); 14] = [
         (told(place(2), "ORDER_ID_REUSED"), &ALL[1..]),
         (told(place(3), "ORDER_ID_REUSED"), &[]),
@@ -136,7 +136,7 @@ fn a_call_is_refused_in_these_states_alone() {
         (told(VOID, "VOID_WINDOW_CLOSED"), &["issued"]),
         (told(stamp(2), "ORDER_EXHAUSTED"), &["stamped"]),
         (told(stamp(1), "ORDER_EXHAUSTED"), &[]),
-        // Of another order's payment, perhaps.
+        // The id may belong to another order's payment.
         (told(pay("one"), "PAYMENT_ID_REUSED"), &ALL),
     ];
     for (last, states) in rows {
@@ -145,7 +145,7 @@ fn a_call_is_refused_in_these_states_alone() {
 }
 
 #[test]
-fn a_read_shows_the_state_that_is() {
+fn read_returns_the_current_state() {
     let rows: [(Called, &[&str]); 12] = [
         ((LOOK, read(ReadAnswer::Absent)), &["nothing"]),
         (seen(OrderState::AwaitingPayment, 0), &["waiting"]),
@@ -166,7 +166,7 @@ fn a_read_shows_the_state_that_is() {
 }
 
 #[test]
-fn an_unknown_call_took_effect_once_it_was_sent_or_never() {
+fn unknown_call_takes_effect_after_sending_or_never() {
     let sent = (pay("one"), unknown());
     for (called, expected) in [
         (vec![placed(), sent.clone(), seen(OrderState::Issued, 0)], true),
@@ -182,11 +182,11 @@ fn an_unknown_call_took_effect_once_it_was_sent_or_never() {
     }
     let mut forged = in_turn(&[placed(), sent, seen(OrderState::Issued, 0)]);
     forged[1].invoke.purpose = Purpose::Forged;
-    assert_eq!(explained(&forged), Some(false), "nobody's word but the gateway's issues anything");
+    assert_eq!(explained(&forged), Some(false), "a forged notification issues nothing");
 }
 
 #[test]
-fn calls_that_overlap_may_have_come_in_either_order() {
+fn concurrent_calls_linearize_in_either_order() {
     let ops = |(state, sent_ns): (OrderState, u64)| {
         let [(place, placed), (cancel, cancelled), (look, saw)] = [placed(), cancelled(), seen(state, 0)];
         [call(1, [0, 5], place, placed), call(2, [10, 20], cancel, cancelled), call(3, [sent_ns, 30], look, saw)]
@@ -204,7 +204,7 @@ fn calls_that_overlap_may_have_come_in_either_order() {
 }
 
 #[test]
-fn searched_are_orders_with_an_unknown_call_and_one_in_a_hundred_of_the_rest() {
+fn search_covers_unknown_calls_and_a_sample() {
     let sampled = |last: u8| [[0; 14].as_slice(), &[0, last]].concat().try_into().expect("sixteen bytes");
     let ops = |order: OrderId, outcome: Outcome| [call(1, [0, 5], Request::CancelOrder { order }, outcome)];
     let done = || cancelled().1;
@@ -219,11 +219,11 @@ fn searched_are_orders_with_an_unknown_call_and_one_in_a_hundred_of_the_rest() {
         call(1, [0, 5], Request::GetOrder { order, consistency }, read(ReadAnswer::Absent))
     });
     orders_can_be_explained(&reads, &mut finding);
-    assert_eq!((finding.checked, finding.violations), (1, 0), "an old state explains nothing");
+    assert_eq!((finding.checked, finding.violations), (1, 0), "a stale read is not searched");
 }
 
 #[test]
-fn an_order_with_more_calls_than_a_search_takes_on_leaves_it_unsure() {
+fn order_with_too_many_calls_is_inconclusive() {
     for (count, checked) in [(CALLS_MAX, 1), (CALLS_MAX + 1, 0)] {
         let mut called = vec![placed(); count - 1];
         called.push((pay("one"), unknown()));

@@ -1,4 +1,4 @@
-//! What the check of `effects` catches, and what it lets pass.
+//! Tests of the check that refused calls have no effect (V9).
 
 use super::*;
 use crate::checks::evidence::Evidence;
@@ -16,13 +16,13 @@ fn replayed_at(log_index: u64) -> Outcome {
     Outcome::Written(answer)
 }
 
-/// A placing at index 5 of the log, as it was executed.
+/// An order that was placed at log index 5.
 fn command(is_replay: bool) -> Command {
     let answer = Answer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
     Command { place: at(5), request: place(3), reply: Reply { place: at(5), replayed: is_replay, answer } }
 }
 
-/// Violations, and what makes it unsure. Index 5 was shown at `shown_ns`, if ever.
+/// Counts violations and inconclusive reasons. Index 5 was reported at `shown_ns`, if ever.
 fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl FnOnce(&mut Evidence)) -> (u64, usize) {
     let mut evidence = Evidence { shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(), ..Evidence::default() };
     alter(&mut evidence);
@@ -33,7 +33,7 @@ fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl F
 }
 
 #[test]
-fn an_effect_comes_from_a_call_that_owns_up_to_it_or_may_have_caused_it() {
+fn effect_needs_a_call_that_may_have_caused_it() {
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
     for (op, shown_ns, expected) in [
         (sent(placed()), Some(20), 0),
@@ -45,7 +45,7 @@ fn an_effect_comes_from_a_call_that_owns_up_to_it_or_may_have_caused_it() {
         (sent(Outcome::NotDone { reason: "NO_LEADER".into() }), None, 1),
         (sent(refused("STOCK_EXHAUSTED")), None, 1),
         (sent(written(6, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 1 })), None, 1),
-        // A node repeated it at the next leader.
+        // A node retried it at the new leader.
         (sent(replayed_at(5)), Some(20), 0),
         (sent(replayed_at(5)), Some(9), 1),
         (Some(call(1, [10, 20], place(2), unknown())), None, 1),
@@ -59,7 +59,7 @@ fn an_effect_comes_from_a_call_that_owns_up_to_it_or_may_have_caused_it() {
 }
 
 #[test]
-fn a_command_without_an_effect_was_sent_by_somebody_in_time() {
+fn command_without_effect_must_have_been_sent_in_time() {
     let not_done = || Some(call(1, [10, 20], place(3), Outcome::NotDone { reason: "NO_LEADER".into() }));
     assert_eq!(caused(not_done(), command(true), None, |_| {}), (0, 0));
     assert_eq!(caused(not_done(), command(true), Some(9), |_| {}), (1, 0));
@@ -70,17 +70,17 @@ fn a_command_without_an_effect_was_sent_by_somebody_in_time() {
 }
 
 #[test]
-fn a_history_that_lacks_calls_leaves_causes_unknown() {
+fn incomplete_history_is_inconclusive() {
     let without = |shown_ns, alter: fn(&mut Evidence)| caused(None, command(false), shown_ns, alter);
     assert_eq!(without(None, |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(Some(1), |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(None, |evidence| evidence.history_is_cut = true), (0, 1));
-    // What was answered from there was called before that.
+    // The index was reported, so the history must have its call.
     assert_eq!(without(Some(1), |evidence| evidence.history_is_cut = true), (1, 0));
 }
 
 #[test]
-fn a_cause_that_was_denied_is_told_by_its_answer() {
+fn violation_says_why_no_call_is_the_cause() {
     let texts = |op: Option<Op>, is_replay, shown_ns: Option<u64>| {
         let shown = shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect();
         let mut lot = lot(op.into_iter().collect());
@@ -93,11 +93,11 @@ fn a_cause_that_was_denied_is_told_by_its_answer() {
     let mut forged = call(1, [10, 20], place(3), unknown());
     forged.invoke.purpose = Purpose::Forged;
     for (told, expected) in [
-        (texts(sent(not_done()), false, None), "was answered: not done: NO_LEADER"),
-        (texts(Some(forged), false, None), "a forged notice is the command"),
-        (texts(None, false, None), "nobody sent the command at 5.0"),
-        (texts(sent(unknown()), false, Some(9)), "no call says that it caused"),
-        (texts(sent(not_done()), true, Some(9)), "before something above it was answered"),
+        (texts(sent(not_done()), false, None), "whose response was: not done: NO_LEADER"),
+        (texts(Some(forged), false, None), "is a forged notification"),
+        (texts(None, false, None), "no client sent the command at 5.0"),
+        (texts(sent(unknown()), false, Some(9)), "no call accounts for the effect"),
+        (texts(sent(not_done()), true, Some(9)), "was already committed when a client first sent it"),
     ] {
         assert!(told.contains(expected), "{told}: {expected}");
     }
@@ -108,7 +108,7 @@ fn refusals_of(op: Op) -> u64 {
 }
 
 #[test]
-fn nobody_but_the_ledger_refuses_and_it_says_where_and_why() {
+fn refusal_needs_a_listed_reason_and_a_position() {
     let nowhere = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 1 };
     let list = |as_of| Request::ListOrders(Box::new(OrderList { as_of, ..OrderList::default() }));
     let payments = |as_of| Request::ListPayments(Box::new(PaymentList { as_of, ..PaymentList::default() }));
@@ -131,10 +131,10 @@ fn nobody_but_the_ledger_refuses_and_it_says_where_and_why() {
 }
 
 #[test]
-fn a_forged_notice_is_refused_unread() {
+fn forged_notification_is_refused_unprocessed() {
     let nowhere = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 };
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
-    // (That it was accepted, V17 says.)
+    // V17 reports one that was accepted.
     for (outcome, expected) in [(nowhere("FORGED"), 0), (refused("PAYMENT_ID_REUSED"), 1), (unknown(), 0), (accepted, 0)] {
         let mut op = call(1, [10, 20], pay("one"), outcome.clone());
         op.invoke.purpose = Purpose::Forged;
@@ -143,7 +143,7 @@ fn a_forged_notice_is_refused_unread() {
 }
 
 #[test]
-fn low_disks_turn_away_orders_and_what_is_sent_with_them_but_never_money() {
+fn low_disks_reject_orders_and_their_batches_but_never_payments() {
     let cancel = || Request::CancelOrder { order: ORDER };
     for (request, batch, expected) in [(place(3), 0, 0), (cancel(), 1, 0), (cancel(), 0, 1), (pay("one"), 1, 1)] {
         let mut op = call(1, [10, 20], request.clone(), Outcome::NotDone { reason: DISK_LOW.into() });

@@ -1,4 +1,4 @@
-//! What the check of `unknowns` catches, and what it lets pass.
+//! Tests of the check that unknown outcomes are resolved (V12).
 
 use super::*;
 use crate::checks::evidence::{Answered, Evidence};
@@ -19,7 +19,7 @@ fn ms([sent_ms, ended_ms]: [u64; 2]) -> [u64; 2] {
     [sent_ms * MS, ended_ms * MS]
 }
 
-/// Healed at 100 ms, a fresh write at 150; unknowns must be known within 500.
+/// The heal is at 100 ms and a fresh write at 150 ms. The bound is 500 ms.
 fn evidence() -> Evidence {
     let bounds = Bounds { known_within_ms: 500, ..Bounds::default() };
     Evidence {
@@ -41,7 +41,8 @@ fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcom
     op
 }
 
-/// Looked at, broken, unsure: of a placing that was given up at 20 ms, and another call.
+/// Counts checks, violations and inconclusive reasons for an order that was given up at 20 ms,
+/// followed by `others`.
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
     let given_up = call(1, ms([10, 20]), place(3), unknown());
     let finding = judged(&evidence(), &lot([vec![given_up], others].concat()), unknowns_become_known);
@@ -49,7 +50,7 @@ fn known(others: Vec<Op>) -> (u64, u64, usize) {
 }
 
 #[test]
-fn how_long_a_fresh_order_waited_at_one_node_is_not_held_against_the_next() {
+fn fresh_write_delay_at_one_node_is_not_counted() {
     let late = |purpose| {
         known(vec![asked(purpose, [700, 710], (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })))])
     };
@@ -57,7 +58,7 @@ fn how_long_a_fresh_order_waited_at_one_node_is_not_held_against_the_next() {
 }
 
 #[test]
-fn without_a_fresh_write_no_denial_is_final() {
+fn absence_is_not_final_without_a_fresh_write() {
     let lot = lot(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
     let doubts = |fresh_write_ns| {
         judged(&Evidence { fresh_write_ns, ..evidence() }, &lot, unknowns_become_known).conclude().inconclusive.len()
@@ -66,7 +67,7 @@ fn without_a_fresh_write_no_denial_is_final() {
 }
 
 #[test]
-fn it_is_known_when_a_later_call_tells_what_became_of_it() {
+fn retry_or_linearizable_read_resolves_an_unknown() {
     let absent = || look(ReadAnswer::Absent);
     let placed = || (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
     let stale = (Request::GetOrder { order: ORDER, consistency: Consistency::Stale }, absent().1);
@@ -92,7 +93,7 @@ fn it_is_known_when_a_later_call_tells_what_became_of_it() {
 }
 
 #[test]
-fn what_stays_unknown_or_was_late_is_told_as_such() {
+fn messages_describe_late_and_unresolved_outcomes() {
     let told = |others: Vec<Op>| {
         let given_up = call(1, ms([10, 20]), place(3), unknown());
         let finding = judged(&evidence(), &lot([vec![given_up], others].concat()), unknowns_become_known);
@@ -100,8 +101,8 @@ fn what_stays_unknown_or_was_late_is_told_as_such() {
     };
     let question = |outcome| asked(Purpose::Ask, [200, 210], (look(ReadAnswer::Absent).0, outcome));
     for (text, expected) in [
-        (told(vec![]), "nobody asked"),
-        (told(vec![question(unknown())]), "it was asked about and nothing answered"),
+        (told(vec![]), "it was never retried or looked up"),
+        (told(vec![question(unknown())]), "no retry or lookup resolved it"),
         (told(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "became known 900 ms after"),
         (told(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "the bound is 500 ms"),
     ] {
@@ -110,7 +111,7 @@ fn what_stays_unknown_or_was_late_is_told_as_such() {
 }
 
 #[test]
-fn the_time_counts_from_the_heal_the_end_of_the_call_or_the_tools_question() {
+fn bound_counts_from_heal_call_end_or_lookup() {
     let absent = || look(ReadAnswer::Absent);
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_500], absent())]), (1, 0, 0));
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_501], absent())]), (1, 1, 0));
@@ -126,7 +127,7 @@ fn the_time_counts_from_the_heal_the_end_of_the_call_or_the_tools_question() {
 }
 
 #[test]
-fn a_late_answer_of_its_own_tells_and_a_stamp_is_told_by_no_read() {
+fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
     let mut late = call(1, ms([10, 20]), place(3), unknown());
     let outcome = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
     late.answers.push(Answered { at_ns: 90 * MS, outcome, is_late: true });
@@ -134,14 +135,14 @@ fn a_late_answer_of_its_own_tells_and_a_stamp_is_told_by_no_read() {
     let stamp = call(1, ms([10, 20]), Request::StampDocument { order: ORDER, document: [7; 32] }, unknown());
     let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
     assert_eq!(judged(&evidence(), &lot(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
-    // What was answered at once was never unknown, and reads are nobody's loss.
+    // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
     let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
     assert_eq!(judged(&evidence(), &lot(vec![done, lost_read]), unknowns_become_known).checked, 0);
 }
 
 #[test]
-fn each_kind_of_call_is_asked_about_by_what_it_is_of() {
+fn each_kind_of_write_is_resolved_by_its_record() {
     let policy = PolicySeen { version: 1, void_refund_percent: 60, void_window_ms: 1, set: None, set_at_ms: 0 };
     let read = |answer| Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
     let get_payment = || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
@@ -164,7 +165,8 @@ fn each_kind_of_call_is_asked_about_by_what_it_is_of() {
     }
 }
 
-/// Violations: a call was given up, the tool asked at `asked_ms` and was shown this at index 5, and it stands at another.
+/// Counts violations when a call was given up, a lookup at `asked_ms` returned `answer` at index 5,
+/// and the call is in the log at `log_index`.
 fn came_after(request: Request, asked_ms: u64, (question, answer): (Request, ReadAnswer), log_index: u64) -> u64 {
     came_as(
         request.clone(),
@@ -187,20 +189,20 @@ fn came_as(request: Request, asked_ms: u64, (question, answer): (Request, ReadAn
 }
 
 #[test]
-fn what_is_denied_behind_a_fresh_write_does_not_come_later() {
+fn write_absent_after_a_fresh_write_never_appears() {
     let question = || look(ReadAnswer::Absent).0;
     let absent = || (question(), ReadAnswer::Absent);
     assert_eq!(came_after(place(3), 200, absent(), 6), 1);
     assert_eq!(came_after(place(3), FRESH_MS, absent(), 6), 1);
     assert_eq!(came_after(place(3), FRESH_MS - 1, absent(), 6), 0, "a node may still have had it");
-    assert_eq!(came_after(place(3), 200, absent(), 5), 0, "it stands where it was looked for");
+    assert_eq!(came_after(place(3), 200, absent(), 5), 0, "it is at the index of the lookup");
     let command =
         |request, replayed, answer| Command { place: at(6), request, reply: Reply { place: at(6), replayed, answer } };
     assert_eq!(came_as(place(3), 200, absent(), command(place(3), true, Answer::Cancelled)), 0, "a replay has no effect");
     let refused = Answer::Refused { reason: "STOCK_EXHAUSTED".into(), differs: vec![] };
     assert_eq!(came_as(place(3), 200, absent(), command(place(3), false, refused)), 0);
-    assert_eq!(came_as(place(3), 200, absent(), command(place(2), false, Answer::Cancelled)), 0, "it is another's");
-    // What was answered needs no question, whatever an older state shows.
+    assert_eq!(came_as(place(3), 200, absent(), command(place(2), false, Answer::Cancelled)), 0, "it is another request");
+    // A completed call needs no lookup, whatever an older state shows.
     let done = call(1, ms([10, 20]), CANCEL, written(6, WriteAnswer::Cancelled));
     let waits = look(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment))));
     let given_up = call(3, ms([10, 20]), place(3), unknown());
@@ -210,7 +212,7 @@ fn what_is_denied_behind_a_fresh_write_does_not_come_later() {
 }
 
 #[test]
-fn a_call_is_denied_by_the_state_that_it_would_have_ended() {
+fn absence_is_inferred_from_the_record_state() {
     let order_is = |state| (look(ReadAnswer::Absent).0, ReadAnswer::Order(Box::new(order(state))));
     let stamped = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
     let payment_is = |refund| {

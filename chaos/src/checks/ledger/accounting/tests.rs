@@ -1,4 +1,4 @@
-//! What the check of `accounting` catches, and what it lets pass.
+//! Tests of serial accounting (V4).
 
 use super::*;
 use crate::checks::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, serials};
@@ -11,7 +11,7 @@ fn held(seen: &OrderSeen) -> (Held, u64) {
 }
 
 #[test]
-fn an_order_has_serials_exactly_if_it_was_issued() {
+fn order_has_serials_only_if_issued() {
     use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
     for state in [AwaitingPayment, Cancelled, Expired, Issued, Voided] {
         let has_some = matches!(state, Issued | Voided);
@@ -24,7 +24,7 @@ fn an_order_has_serials_exactly_if_it_was_issued() {
 }
 
 #[test]
-fn what_orders_hold_adds_up_over_lots_and_nodes_apart() {
+fn counts_merge_across_shards_per_node() {
     let of = |node: u16, state| Accounts([((node, SERIES), held(&order(state)).0)].into_iter().collect());
     let mut accounts = Accounts::default();
     for state in [OrderState::Issued, OrderState::Issued, OrderState::Voided, OrderState::AwaitingPayment] {
@@ -37,7 +37,7 @@ fn what_orders_hold_adds_up_over_lots_and_nodes_apart() {
     assert_eq!((sums(1), sums(2)), (Some((12, 6, 6, 6)), Some((3, 0, 0, 1))));
 }
 
-/// Of a series with one order issued, one voided, and one that waits.
+/// Counts violations for a series with one issued, one voided and one unpaid order.
 fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
     let given_out = given_out.iter().map(|first| (*first, QUANTITY)).collect();
     let held = Held { given_out, issued: 3, voided: 3, reserved: 3 };
@@ -57,7 +57,7 @@ fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
 }
 
 #[test]
-fn a_series_adds_up_without_a_gap() {
+fn series_adds_up_without_a_gap() {
     let next = FIRST_NUMBER + u64::from(QUANTITY);
     assert_eq!(faults(&[FIRST_NUMBER, next], |_| {}), 0);
     assert_eq!(faults(&[next, FIRST_NUMBER], |_| {}), 0, "in whatever order they are found");

@@ -1,4 +1,4 @@
-//! What the check of `durability` catches, and what it lets pass.
+//! Tests of the durability check (V1).
 
 use super::*;
 use crate::checks::fixtures::{
@@ -21,7 +21,7 @@ fn is_lost(records: &ScanRecords, request: Request, log_index: u64, answer: Writ
 }
 
 #[test]
-fn an_order_is_there_as_it_was_placed() {
+fn placed_order_must_be_stored_unchanged() {
     let there = || order(OrderState::AwaitingPayment);
     for (orders, expected) in [
         (vec![there()], false),
@@ -35,7 +35,7 @@ fn an_order_is_there_as_it_was_placed() {
 }
 
 #[test]
-fn a_payment_is_there_as_it_was_recorded() {
+fn recorded_payment_must_be_stored_unchanged() {
     let answer = || WriteAnswer::Recorded { outcome: PaymentOutcome::AlreadyPaid, serials: None };
     let there = || payment(PaymentOutcome::AlreadyPaid);
     for (payments, expected) in [
@@ -51,7 +51,7 @@ fn a_payment_is_there_as_it_was_recorded() {
 }
 
 #[test]
-fn an_issued_order_keeps_its_serials_also_when_it_is_voided() {
+fn issued_order_keeps_its_serials_even_if_voided() {
     let told = |serials| WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials };
     let noticed = || WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
     let issued = || order(OrderState::Issued);
@@ -76,7 +76,7 @@ fn an_issued_order_keeps_its_serials_also_when_it_is_voided() {
 }
 
 #[test]
-fn a_cancelled_or_voided_order_is_there_as_such_since_that_place() {
+fn cancel_and_void_must_be_stored_at_their_position() {
     use OrderState::{Cancelled, Expired, Issued, Voided};
     let void = WriteAnswer::Voided { refund_idr: 1 };
     for (request, answer, state, other) in [
@@ -91,7 +91,7 @@ fn a_cancelled_or_voided_order_is_there_as_such_since_that_place() {
 }
 
 #[test]
-fn a_stamp_is_on_its_document() {
+fn stamp_must_be_on_its_document() {
     let document = [7; 32];
     let stamped = WriteAnswer::Stamped { series: SERIES, number: 1_000, code: "".into() };
     for (there, expected) in [(Some((6, 1_000)), false), (Some((6, 1_001)), true), (Some((7, 1_000)), true), (None, true)] {
@@ -104,7 +104,7 @@ fn a_stamp_is_on_its_document() {
 }
 
 #[test]
-fn a_refund_is_settled_as_it_was_told() {
+fn settlement_must_be_stored_unchanged() {
     let settled = |index, reference: &str, amount_idr| {
         let settled = SettlementSeen { reference: reference.into(), place: at(index), settled_at_ms: 70 };
         RefundSeen { amount_idr, settled: Some(settled), ..refund(RefundReason::AlreadyPaid) }
@@ -124,7 +124,7 @@ fn a_refund_is_settled_as_it_was_told() {
 }
 
 #[test]
-fn series_and_policies_are_there() {
+fn series_and_policies_must_be_stored() {
     let series = |series_code: &str| Scan {
         series: vec![Series { series_code: series_code.into(), ..Series::default() }],
         ..scan(1, 9)
@@ -143,7 +143,8 @@ fn series_and_policies_are_there() {
     assert!(is_set(&policy(1, 6)) && !is_set(&policy(2, 6)) && !is_set(&policy(1, 7)) && !is_set(&scan(1, 9)));
 }
 
-/// A placing that was acknowledged at an index, and two replicas that lack it: one has applied all, the other four entries.
+/// An order is acknowledged at `log_index`. Node 1 has applied nine entries and holds it; node 2
+/// has applied four and does not.
 fn lacking(log_index: u64) -> Finding {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
@@ -154,18 +155,18 @@ fn lacking(log_index: u64) -> Finding {
 }
 
 #[test]
-fn a_replica_that_is_behind_has_lost_only_what_it_had_applied() {
+fn lagging_replica_loses_only_what_it_applied() {
     let of_what_it_had = lacking(4);
     assert_eq!((of_what_it_had.violations, of_what_it_had.inconclusive.len()), (1, 0), "{of_what_it_had:?}");
     let of_what_came_later = lacking(5);
     assert_eq!((of_what_came_later.violations, of_what_came_later.inconclusive.len()), (0, 1), "{of_what_came_later:?}");
-    // No replica has applied so much: it is nobody's delay.
+    // No replica has applied this index, so lag is not the explanation.
     let of_what_nobody_has = lacking(10);
     assert_eq!((of_what_nobody_has.violations, of_what_nobody_has.inconclusive.len()), (1, 0), "{of_what_nobody_has:?}");
 }
 
 #[test]
-fn of_a_replica_that_is_behind_what_it_had_applied_is_looked_for() {
+fn lagging_replica_is_checked_up_to_its_index() {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(4), ..order(OrderState::Cancelled) }], &[], &[]);

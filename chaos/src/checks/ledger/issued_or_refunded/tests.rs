@@ -1,4 +1,4 @@
-//! What the check of `issued_or_refunded` catches, and what it lets pass.
+//! Tests of the check that a payment is issued or refunded (V5).
 
 use super::*;
 use crate::checks::fixtures::{AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written};
@@ -41,7 +41,7 @@ fn verified(answer: ReadAnswer) -> (Request, Outcome) {
 }
 
 #[test]
-fn a_payment_has_one_outcome_and_an_order_one_payment_that_was_applied() {
+fn payment_has_one_outcome_and_order_one_applied_payment() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let first_and_second: &[&[u64]] = &[&[1, 2]];
     type Row = ([(Request, Outcome); 2], &'static [&'static [u64]]);
@@ -61,7 +61,7 @@ fn a_payment_has_one_outcome_and_an_order_one_payment_that_was_applied() {
 }
 
 #[test]
-fn a_refund_stays_what_it_became_due_as_and_is_settled_once() {
+fn refund_never_changes_and_is_settled_once() {
     let due = || refund(RefundReason::AlreadyPaid);
     let settled = |reference: &str| {
         let settled = SettlementSeen { reference: reference.into(), place: at(7), settled_at_ms: 70 };
@@ -71,7 +71,7 @@ fn a_refund_stays_what_it_became_due_as_and_is_settled_once() {
         (vec![due(), due()], vec![]),
         (vec![due(), RefundSeen { amount_idr: 1, ..due() }], vec![vec![1, 2]]),
         (vec![due(), RefundSeen { due: at(6), ..due() }], vec![vec![1, 2]]),
-        // (Also not what the payment came to.)
+        // This reason also contradicts the payment's outcome.
         (vec![RefundSeen { reason: RefundReason::NoStock, ..due() }, due()], vec![vec![1, 2], vec![1]]),
         (vec![due(), settled("a"), due(), settled("a")], vec![]),
         (vec![settled("a"), settled("b")], vec![vec![1, 2]]),
@@ -86,7 +86,7 @@ fn a_refund_stays_what_it_became_due_as_and_is_settled_once() {
 }
 
 #[test]
-fn a_refund_is_owed_for_what_its_payment_came_to() {
+fn refund_reason_matches_the_payment_outcome() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     for (outcome, reason, is_broken) in [
         (Applied, RefundReason::Void, false),
@@ -101,7 +101,7 @@ fn a_refund_is_owed_for_what_its_payment_came_to() {
 }
 
 #[test]
-fn whoever_shows_a_void_and_whoever_shows_a_stamp_contradict_each_other() {
+fn observed_void_contradicts_observed_stamp() {
     let document = [7; 32];
     let voids = [
         shown_order(OrderState::Voided, 0),
@@ -125,7 +125,7 @@ fn whoever_shows_a_void_and_whoever_shows_a_stamp_contradict_each_other() {
         assert!(broken_by(&shows_no_stamp).is_empty(), "{void:?}");
     }
     let paid_back = shown_payment(PaymentOutcome::AlreadyPaid, Some(refund(RefundReason::AlreadyPaid)));
-    assert!(broken_by(&[paid_back, stamps[1].clone()]).is_empty(), "money back for another payment voids nothing");
+    assert!(broken_by(&[paid_back, stamps[1].clone()]).is_empty(), "a refund of another payment voids nothing");
 }
 
 fn second(outcome: PaymentOutcome) -> PaymentSeen {
@@ -133,7 +133,7 @@ fn second(outcome: PaymentOutcome) -> PaymentSeen {
 }
 
 #[test]
-fn in_a_scan_an_order_is_issued_exactly_if_a_payment_was_applied_to_it() {
+fn scanned_order_is_issued_only_with_an_applied_payment() {
     use OrderState::{AwaitingPayment, Expired, Issued, Voided};
     use PaymentOutcome::{AlreadyPaid, Applied};
     let of_another = PaymentSeen { order: [2; 16], ..payment(Applied) };
@@ -148,7 +148,7 @@ fn in_a_scan_an_order_is_issued_exactly_if_a_payment_was_applied_to_it() {
         (records(&[not_issued], &[payment(Applied)], &[]), 1),
         (records(&[order(Issued)], &[payment(Applied), second(Applied)], &[]), 1),
         (records(&[], &[payment(Applied)], &[]), 1),
-        // It has none, and its payment has no order.
+        // The order has no payment, and the payment has no order.
         (records(&[order(Issued)], &[of_another], &[]), 2),
         (ScanRecords { doubled: vec!["order".into()], ..ScanRecords::default() }, 1),
     ] {
@@ -159,7 +159,7 @@ fn in_a_scan_an_order_is_issued_exactly_if_a_payment_was_applied_to_it() {
 }
 
 #[test]
-fn in_a_scan_a_payment_is_owed_back_exactly_if_it_stands_for_no_stamps() {
+fn scanned_payment_has_a_refund_only_without_stamps() {
     use OrderState::{Issued, Voided};
     use PaymentOutcome::{AlreadyPaid, Applied};
     let void = |amount_idr| RefundSeen { amount_idr, ..refund(RefundReason::Void) };
@@ -185,11 +185,11 @@ fn in_a_scan_a_payment_is_owed_back_exactly_if_it_stands_for_no_stamps() {
     }
     let mut finding = Finding::default();
     owed_back(&mut finding, 1, &records(&[], &[], &[whole()]));
-    assert_eq!(finding.violations, 1, "money is owed back that nobody paid");
+    assert_eq!(finding.violations, 1, "a refund without a payment");
 }
 
 #[test]
-fn an_order_that_was_void_is_void_in_every_replica_that_has_got_so_far() {
+fn voided_order_stays_voided_on_caught_up_replicas() {
     let void = call(1, [1, 1], Request::VoidOrder { order: ORDER }, written(6, WriteAnswer::Voided { refund_idr: 1 }));
     for (state, applied, expected) in
         [(OrderState::Voided, 9, 0), (OrderState::Issued, 9, 1), (OrderState::Issued, 6, 1), (OrderState::Issued, 5, 0)]
@@ -202,7 +202,7 @@ fn an_order_that_was_void_is_void_in_every_replica_that_has_got_so_far() {
 }
 
 #[test]
-fn a_replica_has_each_version_of_the_policy_once() {
+fn policy_version_is_stored_once() {
     let policy = |version| PolicySeen { version, void_refund_percent: 75, void_window_ms: 1, set: Some(at(1)), set_at_ms: 10 };
     for (versions, violations) in [([1, 2, 3], 0), ([1, 2, 1], 1)] {
         let replica = Scan { policies: versions.map(policy).to_vec(), ..scan(1, 9) };

@@ -1,10 +1,10 @@
-//! What the check of `money` catches, and what it lets pass.
+//! Tests of the money check (V6).
 
 use super::*;
 use crate::checks::fixtures::{AMOUNT_IDR, at, name, order, payment, records, refund};
 use crate::history::{OrderSeen, PaymentSeen, RefundReason, RefundSeen, SettlementSeen, StampingSeen, StatusSample};
 
-/// Each field another multiple of `n`.
+/// Each field is a different multiple of `n`.
 fn totals(n: u32) -> LedgerTotals {
     let (count, idr) = (|times: u32| u64::from(n * times), |times: u32| i64::from(n * times));
     LedgerTotals {
@@ -25,20 +25,20 @@ fn totals(n: u32) -> LedgerTotals {
         held_idr: idr(15),
         refund_due_idr: idr(16),
         refunded_idr: idr(17),
-        // (One for all lots.)
+        // The version is the same for all shards, and is not summed.
         policy_version: 0,
     }
 }
 
 #[test]
-fn sums_of_lots_add_up_field_by_field() {
+fn shard_sums_add_field_by_field() {
     let mut sums = totals(2);
     add_all(&mut sums, &totals(3));
     assert_eq!(sums, totals(5));
 }
 
 #[test]
-fn what_was_received_is_issued_held_due_or_refunded() {
+fn received_equals_issued_held_due_and_refunded() {
     let sums = |[received_idr, issued_value_idr, held_idr, refund_due_idr, refunded_idr]: [i64; 5]| LedgerTotals {
         received_idr,
         issued_value_idr,
@@ -49,11 +49,11 @@ fn what_was_received_is_issued_held_due_or_refunded() {
     };
     assert!(balances(&sums([1_111, 1_000, 100, 10, 1])));
     assert!(!balances(&sums([1_111, 1_000, 100, 10, 2])) && !balances(&sums([1_110, 1_000, 100, 10, 1])));
-    assert!(!balances(&sums([i64::MIN, i64::MAX, 1, 0, 0])), "a sum that wraps is none");
+    assert!(!balances(&sums([i64::MIN, i64::MAX, 1, 0, 0])), "a sum that overflows does not balance");
 }
 
 #[test]
-fn a_lot_sums_to_what_its_records_say() {
+fn shard_totals_match_its_records() {
     use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
     use PaymentOutcome::{AlreadyPaid, Applied};
     let named = |id: u8, state| OrderSeen { order: [id; 16], paid_by: Some(name(&id.to_string())), ..order(state) };
@@ -95,7 +95,7 @@ fn a_lot_sums_to_what_its_records_say() {
 }
 
 #[test]
-fn sums_are_judged_where_the_log_is_known_and_before_its_first_entry() {
+fn totals_are_checked_only_where_the_log_is_known() {
     let off_balance = LedgerTotals { received_idr: 1, ..LedgerTotals::default() };
     for (applied_index, hole, checked) in [(0, false, 1), (0, true, 0), (5, false, 0), (5, true, 0)] {
         let sample = StatusSample { applied_index, totals: Some(off_balance), ..StatusSample::default() };

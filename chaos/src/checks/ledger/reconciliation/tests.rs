@@ -1,4 +1,4 @@
-//! What the check of `books` catches, and what it lets pass.
+//! Tests of the reconciliation with the payment provider (V7).
 
 use super::*;
 use crate::checks::evidence::{Evidence, ScanRecords};
@@ -7,7 +7,8 @@ use crate::checks::fixtures::{
 };
 use crate::history::{OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer};
 
-/// What is there but for the books: calls, and the records of one replica, which has applied nine entries.
+/// The evidence other than the provider's records: calls, and the records of one replica that has
+/// applied nine entries.
 struct There {
     ops: Vec<Op>,
     records: ScanRecords,
@@ -26,7 +27,7 @@ fn paid_out_as(reference: &str, amount_idr: i64) -> ProviderEvent {
     event(ProviderStep::PaidOut { reference: reference.into() }, amount_idr)
 }
 
-/// Violations, and what makes it unsure.
+/// Counts violations and inconclusive reasons.
 fn books(there: There, provider: Vec<ProviderEvent>) -> (u64, usize) {
     let scans = [(1, scan(1, 9))].into_iter().collect();
     let evidence = Evidence { scans, history_is_cut: there.history_is_cut, ..Evidence::default() };
@@ -52,7 +53,7 @@ fn recorded(alter: impl FnOnce(&mut PaymentSeen)) -> ScanRecords {
 }
 
 #[test]
-fn what_was_charged_and_accepted_is_recorded_as_it_was_charged() {
+fn accepted_charge_is_recorded_unchanged() {
     let with = |op: Op, records: ScanRecords| books(There { ops: vec![op], records, history_is_cut: false }, vec![charge()]);
     assert_eq!(with(accepted(5), recorded(|_| {})), (0, 0));
     assert_eq!(with(given_up(), recorded(|_| {})), (0, 0));
@@ -60,23 +61,23 @@ fn what_was_charged_and_accepted_is_recorded_as_it_was_charged() {
     assert_eq!(with(accepted(5), recorded(|seen| seen.order = [2; 16])), (1, 0));
     let nothing = ScanRecords::default;
     assert_eq!(with(accepted(9), nothing()), (1, 0));
-    assert_eq!(with(accepted(10), nothing()), (0, 0), "the replica was scanned before it had got there");
-    assert_eq!(with(given_up(), nothing()), (0, 1), "nobody knows whether the notice arrived");
+    assert_eq!(with(accepted(10), nothing()), (0, 0), "the replica was scanned before it reached that index");
+    assert_eq!(with(given_up(), nothing()), (0, 1), "it is unknown whether the notification arrived");
     let refused = |request| call(1, [1, 2], request, refused("PAYMENT_ID_REUSED"));
-    assert_eq!(with(refused(pay("one")), nothing()), (1, 0), "nobody tells of that money any more");
+    assert_eq!(with(refused(pay("one")), nothing()), (1, 0), "the gateway will not report that money again");
     let other_amount = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: 1 };
     assert_eq!(with(refused(other_amount), nothing()), (0, 1));
 }
 
 #[test]
-fn what_is_recorded_was_charged() {
+fn recorded_payment_was_charged() {
     let with =
         |history_is_cut, provider| books(There { ops: vec![accepted(5)], records: recorded(|_| {}), history_is_cut }, provider);
     let sent = || event(ProviderStep::NoticeSent { nth: 1, op: OpId(1) }, AMOUNT_IDR);
     assert_eq!(with(false, vec![]), (1, 0));
     assert_eq!(with(true, vec![]), (0, 1));
-    assert_eq!(with(false, vec![sent()]), (0, 1), "the books lack a part");
-    assert_eq!(with(false, vec![charge(), charge()]), (0, 1), "the tool's own mistake");
+    assert_eq!(with(false, vec![sent()]), (0, 1), "the provider's records are incomplete");
+    assert_eq!(with(false, vec![charge(), charge()]), (0, 1), "a bug in the tool");
 }
 
 fn settlement(outcome: Outcome) -> Op {
@@ -90,7 +91,7 @@ fn owed(settled_as: Option<&str>) -> RefundSeen {
 }
 
 #[test]
-fn what_was_paid_out_is_settled_and_what_is_settled_was_paid_out() {
+fn payouts_and_settlements_match() {
     let with = |settlement: Op, refund: Option<RefundSeen>, provider: Vec<ProviderEvent>| {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
         let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &refunds);
@@ -103,21 +104,21 @@ fn what_was_paid_out_is_settled_and_what_is_settled_was_paid_out() {
     assert_eq!(with(done(), Some(owed(Some("other"))), paid()), (1, 0));
     assert_eq!(with(done(), Some(owed(Some("back"))), vec![paid_out_as("back", AMOUNT_IDR - 1)]), (1, 0));
     assert_eq!(with(done(), Some(owed(None)), paid()), (1, 0));
-    assert_eq!(with(settlement(unknown()), Some(owed(None)), paid()), (0, 1), "nobody knows whether it was told");
+    assert_eq!(with(settlement(unknown()), Some(owed(None)), paid()), (0, 1), "it is unknown whether the settlement arrived");
     assert_eq!(with(done(), None, paid()), (1, 0));
-    assert_eq!(with(done(), Some(owed(Some("back"))), [paid(), paid()].concat()), (0, 1), "the tool's own mistake");
+    assert_eq!(with(done(), Some(owed(Some("back"))), [paid(), paid()].concat()), (0, 1), "a bug in the tool");
     assert_eq!(with(done(), Some(owed(Some("back"))), vec![]), (1, 0));
     assert_eq!(with(done(), Some(owed(None)), vec![]), (0, 0));
 }
 
 #[test]
-fn a_cut_history_may_lack_the_pay_out_of_what_is_settled() {
+fn truncated_history_may_lack_a_payout() {
     let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[owed(Some("back"))]);
     assert_eq!(books(There { ops: vec![accepted(5)], records, history_is_cut: true }, vec![charge()]), (0, 1));
 }
 
 #[test]
-fn a_replica_that_is_behind_need_not_have_a_settlement_yet() {
+fn lagging_replica_may_lack_a_settlement() {
     for (applied_index, expected) in [(9, 1), (8, 0)] {
         let scans = [(1, scan(1, applied_index)), (2, scan(2, 9))].into_iter().collect();
         let evidence = Evidence { scans, ..Evidence::default() };
@@ -130,7 +131,7 @@ fn a_replica_that_is_behind_need_not_have_a_settlement_yet() {
 }
 
 #[test]
-fn the_books_and_the_calls_tell_the_same_of_a_notice() {
+fn provider_records_match_the_calls() {
     let answered = |op, accepted| event(ProviderStep::NoticeAnswered { nth: 1, op: OpId(op), accepted }, AMOUNT_IDR);
     let with = |op: Op, answered| {
         books(There { ops: vec![op], records: recorded(|_| {}), history_is_cut: false }, vec![charge(), answered])
@@ -142,6 +143,6 @@ fn the_books_and_the_calls_tell_the_same_of_a_notice() {
     assert_eq!(with(accepted(5), answered(7, true)), (0, 1), "there is no such call");
     let mut late = accepted(5);
     late.answers[0].is_late = true;
-    assert_eq!(with(late.clone(), answered(1, false)), (0, 0), "it was noted before the answer came");
+    assert_eq!(with(late.clone(), answered(1, false)), (0, 0), "it was recorded before the response came");
     assert_eq!(with(late, answered(1, true)), (0, 0));
 }

@@ -1,4 +1,4 @@
-//! Each bound of V14, at its edge.
+//! Boundary tests for each bound of V14.
 
 use super::*;
 use crate::checks::liveness::timeline::acknowledged_writes;
@@ -10,7 +10,7 @@ fn written(sent_ms: u64, answered_ms: u64) -> Acknowledged {
 }
 
 #[test]
-fn quick_answers_to_what_was_sent_before_the_fault_are_no_recovery() {
+fn fast_responses_to_earlier_calls_are_no_recovery() {
     let fired_ns = 1_000 * MS;
     let evidence = killed(0, |_| u64::MAX);
     let before = vec![written(998, 1_001); WINDOW_WRITES_MIN];
@@ -22,7 +22,7 @@ fn quick_answers_to_what_was_sent_before_the_fault_are_no_recovery() {
     assert_eq!(back(&[&before]), None, "nothing that was sent after the fault was answered");
 }
 
-/// A call of a buyer's, milliseconds; it was never answered if it ended at `u64::MAX`.
+/// A buyer's call, with times in milliseconds. An end of `u64::MAX` means no response.
 fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::checks::evidence::Op {
     use crate::checks::fixtures;
     let outcome = fixtures::written(5, crate::history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
@@ -33,8 +33,8 @@ fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::checks::evidence::Op {
     op
 }
 
-/// The leader is killed after a second. Buyers come every 10 ms until `end_ms`; who comes after the kill is answered when
-/// `answered` says.
+/// The leader is killed after one second. Buyers arrive every 10 ms until `end_ms`, and `answered`
+/// gives the response time of each call after the kill.
 fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
     let before = (0..100).map(|nth| call(nth, nth * 10, nth * 10 + 5));
     let after = (100..end_ms / 10).map(|nth| call(nth, nth * 10, answered(nth * 10)));
@@ -63,7 +63,7 @@ fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
     }
 }
 
-/// What was looked at, broken, and unsure.
+/// Counts checks, violations and inconclusive reasons.
 fn judged(evidence: &Evidence) -> (u64, u64, usize) {
     let finding = bounded_recovery(evidence, &acknowledged_writes(evidence));
     (finding.checked, finding.violations, finding.inconclusive.len())
@@ -75,7 +75,8 @@ fn told(evidence: &Evidence) -> Vec<String> {
 
 const LONG_MS: u64 = 8_000;
 
-/// Its disk is full after a second, and it ends after four. From two seconds on nothing is answered for `pause_ms`.
+/// A node's disk fills at 1 s and the node exits at 4 s. From 2 s on, nothing completes for
+/// `pause_ms`.
 fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
     let mut evidence =
         killed(LONG_MS, move |sent_ms| if sent_ms < 2_000 { sent_ms + 5 } else { (sent_ms + 5).max(2_000 + pause_ms) });
@@ -85,7 +86,7 @@ fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
 }
 
 #[test]
-fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
+fn writes_continue_between_full_disk_and_exit() {
     assert_eq!([500, 501].map(|pause_ms| judged(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
     let mut beside = hangs_on_a_full_disk(501);
     let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
@@ -98,11 +99,11 @@ fn writes_go_on_between_a_disk_being_full_and_its_node_ending() {
     };
     let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
     beside.faults.extend(pause);
-    assert_eq!(judged(&beside).1, 0, "the pause is another fault's");
+    assert_eq!(judged(&beside).1, 0, "the stall is due to another fault");
 }
 
 #[test]
-fn a_node_that_hangs_on_a_full_disk_is_watched_behind_the_last_arrival() {
+fn hang_on_a_full_disk_is_checked_past_the_last_arrival() {
     let violations = |pause_ms| {
         let mut evidence = hangs_on_a_full_disk(pause_ms);
         let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
@@ -113,7 +114,7 @@ fn a_node_that_hangs_on_a_full_disk_is_watched_behind_the_last_arrival() {
 }
 
 #[test]
-fn behind_the_last_arrival_a_pause_lasts_as_long_as_somebody_waits() {
+fn stall_after_the_last_arrival_lasts_while_a_client_waits() {
     let refused = |times_ms: &[(u64, u64)]| {
         let mut evidence = hangs_on_a_full_disk(0);
         evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
@@ -128,7 +129,7 @@ fn behind_the_last_arrival_a_pause_lasts_as_long_as_somebody_waits() {
     assert_eq!([2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])), [1, 0]);
 }
 
-/// Service is back at once, and for two seconds. From 3 s on nothing is answered for `pause_ms`.
+/// Service is back at once and lasts two seconds. From 3 s on, nothing completes for `pause_ms`.
 fn relapses(pause_ms: u64) -> Evidence {
     killed(LONG_MS, move |sent_ms| if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) })
 }
@@ -139,12 +140,12 @@ fn with_event(mut evidence: Evidence, (fault, stage, kind): (u32, FaultStage, &s
 }
 
 #[test]
-fn service_that_was_back_does_not_go_away_again() {
+fn service_does_not_stall_after_recovery() {
     assert_eq!([500, 501, LONG_MS].map(|pause_ms| judged(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
 }
 
 #[test]
-fn a_pause_counts_from_when_somebody_wanted_to_write() {
+fn stall_counts_from_the_first_waiting_write() {
     let until = |until_ms: u64, alter: fn(&mut Moment)| {
         let mut evidence = relapses(2_000);
         evidence.moments.iter_mut().filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns)).for_each(alter);
@@ -158,15 +159,16 @@ fn a_pause_counts_from_when_somebody_wanted_to_write() {
 }
 
 #[test]
-fn a_fault_starts_the_bound_anew_also_if_it_does_not_land() {
+fn ineffective_fault_also_restarts_the_bound() {
     let fired_at = |at_ms| told(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
-    let of = |fault| [format!("fault {fault}: beside a healthy majority no write succeeded for 501 ms, the bound is 500 ms")];
+    let of =
+        |fault| [format!("fault {fault}: no write succeeded for 501 ms although a majority was healthy; the bound is 500 ms")];
     assert!(fired_at(3_500).is_empty());
     assert_eq!([fired_at(3_501), fired_at(3_499)], [of(1), of(2)]);
 }
 
 #[test]
-fn nothing_need_be_written_while_the_majority_is_gone_again() {
+fn stall_without_a_majority_is_excused() {
     let back_at = |at_ms: u64| {
         let mut evidence = relapses(2_000);
         let steps = [(3_000, ProcessStep::Exited { code: None, signal: Some(9) }), (at_ms, ProcessStep::Ready)];
@@ -177,27 +179,27 @@ fn nothing_need_be_written_while_the_majority_is_gone_again() {
 }
 
 #[test]
-fn nothing_need_be_written_while_no_disk_has_room() {
+fn stall_while_every_disk_is_low_is_excused() {
     let low = |kind| with_event(relapses(2_000), (2, FaultStage::Injected, kind), 2_900);
     let until = |kind, at_ms| judged(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
     assert_eq!([until("low-disk-all", 4_499), until("low-disk-all", 4_500), until("low-disk-leader", 4_500)], [1, 0, 1]);
-    assert_eq!(judged(&low("low-disk-all")).1, 0, "the run was stopped before they had room");
+    assert_eq!(judged(&low("low-disk-all")).1, 0, "the run was stopped before the disks had space");
 }
 
 #[test]
-fn the_first_write_after_a_fault_succeeds_within_its_bound() {
-    // Nothing is answered before, all at once then.
+fn first_write_succeeds_within_its_bound() {
+    // Nothing completes before `first_ms`, and then everything at once.
     let first_at = |first_ms: u64| judged(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
     assert_eq!(first_at(1_500), (2, 0, 0));
     assert_eq!(first_at(1_501), (2, 1, 0));
-    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "never, and so not quick either");
+    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "no write succeeds, so both bounds are missed");
 }
 
 #[test]
-fn a_trickle_of_answers_is_no_recovery_unless_calls_were_a_trickle_too() {
+fn few_responses_miss_the_bound_unless_calls_were_few() {
     let trickle = || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
-    assert_eq!(told(&trickle()), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
-    // The two seconds that count begin with the kill, and ask for eighty calls.
+    assert_eq!(told(&trickle()), ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]);
+    // The two seconds that count start at the kill, and need eighty calls.
     let others_from = |from_ms: u64, alter: fn(&mut Moment)| {
         let mut evidence = trickle();
         evidence.moments.iter_mut().filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns)).for_each(alter);
@@ -217,8 +219,8 @@ fn a_trickle_of_answers_is_no_recovery_unless_calls_were_a_trickle_too() {
 }
 
 #[test]
-fn writes_are_quick_again_within_their_bound() {
-    // Who comes before is answered 300 ms later, and the seconds that count begin with the kill.
+fn latency_recovers_within_its_bound() {
+    // Calls before `until_ms` take 300 ms. The seconds that count start at the kill.
     let slow_until =
         |until_ms: u64| judged(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }));
     assert_eq!(slow_until(1_690), (2, 0, 0));
@@ -232,7 +234,7 @@ fn writes_are_quick_again_within_their_bound() {
     assert_eq!(judged(&by_factor), (2, 0, 0), "eleven times what it was before");
 }
 
-/// Every tenth who comes after the fault waits at node 1 until the bound is long over.
+/// After the fault, every tenth call waits at node 1 until long after the bound.
 fn some_are_kept_waiting(kind: &str) -> Evidence {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + if sent_ms % 100 == 0 { 5_000 } else { 5 });
     evidence.moments.iter_mut().for_each(|call| call.node = if call.invoked_ns % (100 * MS) == 0 { 1 } else { 2 });
@@ -241,7 +243,7 @@ fn some_are_kept_waiting(kind: &str) -> Evidence {
 }
 
 #[test]
-fn quick_answers_to_most_are_no_recovery_while_the_others_are_kept_waiting() {
+fn fast_majority_does_not_hide_waiting_calls() {
     let mut evidence = some_are_kept_waiting("isolate-leader");
     assert_eq!(judged(&evidence), (2, 1, 0));
     evidence
@@ -249,11 +251,11 @@ fn quick_answers_to_most_are_no_recovery_while_the_others_are_kept_waiting() {
         .iter_mut()
         .filter(|call| call.node == 1)
         .for_each(|call| call.asked = crate::checks::evidence::Asked::Read);
-    assert_eq!(judged(&evidence), (2, 0, 0), "it is a bound of writes");
+    assert_eq!(judged(&evidence), (2, 0, 0), "the bound applies to writes only");
 }
 
 #[test]
-fn a_paused_node_is_not_blamed_for_who_waits_there_until_it_is_resumed() {
+fn waits_at_a_paused_node_are_excused_until_it_resumes() {
     let mut evidence = some_are_kept_waiting("pause-leader");
     assert_eq!(judged(&evidence), (2, 0, 0));
     let resumed = FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
@@ -265,7 +267,7 @@ fn a_paused_node_is_not_blamed_for_who_waits_there_until_it_is_resumed() {
 }
 
 #[test]
-fn a_second_has_the_waits_of_those_who_came_in_it() {
+fn waits_belong_to_the_second_in_which_they_start() {
     let two_wait_from = |first_ms: u64| {
         let evidence =
             killed(LONG_MS, move |sent_ms| sent_ms + if (first_ms..first_ms + 20).contains(&sent_ms) { 900 } else { 5 });
@@ -275,8 +277,9 @@ fn a_second_has_the_waits_of_those_who_came_in_it() {
 }
 
 #[test]
-fn a_write_counts_from_when_a_majority_is_healthy() {
-    // The third node is ready 200 ms after the kill; whoever was answered before that was answered by nobody knows whom.
+fn bound_counts_from_a_healthy_majority() {
+    // The third node is ready 200 ms after the kill. A response before that does not come from a
+    // healthy majority.
     let first_at = |first_ms: u64| {
         let mut evidence = killed(LONG_MS, move |sent_ms| if sent_ms == 1_050 { 1_100 } else { first_ms.max(sent_ms + 5) });
         evidence.processes[2].at_ns = 1_200 * MS;
@@ -286,11 +289,14 @@ fn a_write_counts_from_when_a_majority_is_healthy() {
     let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
     let mut evidence = killed(LONG_MS, at_that_moment);
     evidence.processes[2].at_ns = 1_200 * MS;
-    assert_eq!(told(&evidence), ["fault 1: beside a healthy majority no write succeeded for 600 ms, the bound is 500 ms"]);
+    assert_eq!(
+        told(&evidence),
+        ["fault 1: no write succeeded for 600 ms although a majority was healthy; the bound is 500 ms"]
+    );
 }
 
 #[test]
-fn a_second_has_the_writes_that_were_answered_in_it() {
+fn latencies_belong_to_the_second_in_which_they_end() {
     let at = |answered_ms: u64| vec![written(answered_ms - 5, answered_ms); WINDOW_WRITES_MIN];
     let p99 = |writes: &[Acknowledged]| p99_of_window(writes, 0, 1_000 * MS);
     assert_eq!((p99(&at(999)), p99(&at(1_000))), (None, Some(5 * MS)));
@@ -298,7 +304,7 @@ fn a_second_has_the_writes_that_were_answered_in_it() {
 }
 
 #[test]
-fn the_baseline_is_of_what_was_answered_before_the_fault() {
+fn baseline_uses_writes_completed_before_the_fault() {
     let evidence = killed(2_000, |_| u64::MAX);
     let before = |last_ms| {
         let writes = [vec![written(100, 105); WINDOW_WRITES_MIN - 1], vec![written(900, last_ms)]].concat();
@@ -308,13 +314,16 @@ fn the_baseline_is_of_what_was_answered_before_the_fault() {
 }
 
 #[test]
-fn what_is_late_is_told_in_milliseconds() {
-    assert_eq!(told(&killed(LONG_MS, |sent_ms| sent_ms + 300)), ["fault 1: p99 was not back at 50 ms within 2000 ms"]);
-    assert_eq!(told(&first_write_is_late()), ["fault 1: the first write succeeded after 600 ms, the bound is 500 ms"]);
+fn misses_are_reported_in_milliseconds() {
+    assert_eq!(
+        told(&killed(LONG_MS, |sent_ms| sent_ms + 300)),
+        ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]
+    );
+    assert_eq!(told(&first_write_is_late()), ["fault 1: the first write succeeded after 600 ms; the bound is 500 ms"]);
 }
 
 #[test]
-fn where_the_tool_sent_reads_alone_no_write_was_late() {
+fn period_without_writes_is_inconclusive() {
     let mut evidence = first_write_is_late();
     for call in evidence.moments.iter_mut().filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns)) {
         call.asked = crate::checks::evidence::Asked::Read;
@@ -323,7 +332,7 @@ fn where_the_tool_sent_reads_alone_no_write_was_late() {
 }
 
 #[test]
-fn the_next_fault_or_the_last_arrival_excuses_what_lies_behind_it() {
+fn next_fault_or_last_arrival_ends_the_window() {
     let silent = |end_ms| killed(end_ms, |_| u64::MAX);
     // The last buyer comes ten milliseconds before the end.
     assert_eq!(judged(&silent(1_510)).1, 1);
@@ -333,7 +342,7 @@ fn the_next_fault_or_the_last_arrival_excuses_what_lies_behind_it() {
         let next: Vec<FaultEvent> =
             evidence.faults.iter().map(|event| FaultEvent { fault: 2, at_ns: at_ms * MS, ..event.clone() }).collect();
         evidence.faults.extend(next);
-        // Only the first is looked at: nothing is left after the other.
+        // Only the first fault is checked, because no time is left after the second.
         evidence.moments.retain(|call| call.invoked_ns <= (at_ms + 100) * MS);
         judged(&evidence).1
     };
@@ -341,20 +350,20 @@ fn the_next_fault_or_the_last_arrival_excuses_what_lies_behind_it() {
 }
 
 #[test]
-fn where_a_majority_is_never_healthy_again_nothing_is_known() {
+fn majority_that_never_returns_is_inconclusive() {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
     evidence.processes.truncate(1);
     let (checked, violations, unsure) = judged(&evidence);
-    assert_eq!((checked, violations, unsure), (0, 0, 3), "and neither bound could be broken");
+    assert_eq!((checked, violations, unsure), (0, 0, 3), "neither bound could be tested either");
 }
 
-/// By a tenth of a second; the next second is quick.
+/// The first write is 0.1 s late, and the next second is fast.
 fn first_write_is_late() -> Evidence {
     killed(LONG_MS, |sent_ms| 1_600.max(sent_ms + 5))
 }
 
 #[test]
-fn what_the_tool_sent_too_late_is_its_own() {
+fn late_sends_by_the_tool_excuse_a_miss() {
     let late = |late_ms: u64| {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
@@ -362,7 +371,7 @@ fn what_the_tool_sent_too_late_is_its_own() {
         judged(&evidence).1
     };
     assert_eq!((late(200), late(201)), (1, 0));
-    // Of streams and repetitions, the wait is not the tool's.
+    // The tool is not responsible for the wait of a batched call or a retry.
     for alter in [|call: &mut Moment| call.in_batch = true, |call: &mut Moment| call.purpose = Purpose::Retry] {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
@@ -370,7 +379,7 @@ fn what_the_tool_sent_too_late_is_its_own() {
         alter(call);
         assert_eq!(judged(&evidence).1, 1);
     }
-    // What was sent before the fault, or wanted only after the bound, excuses nothing.
+    // A call that was sent before the fault, or was due only after the bound, excuses nothing.
     for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
@@ -380,7 +389,7 @@ fn what_the_tool_sent_too_late_is_its_own() {
 }
 
 #[test]
-fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
+fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
     let fresh = |calls: &[(u16, Known)], history_is_cut| {
         let of = |&(node, known)| Moment { node, known, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
         let mut finding = Finding::new("V14", "");
@@ -399,7 +408,7 @@ fn a_fresh_write_succeeds_at_every_node_after_the_heal_or_the_history_is_cut() {
 }
 
 #[test]
-fn only_a_node_that_was_killed_before_its_fresh_write_is_not_blamed_for_it() {
+fn only_sigkill_excuses_a_failed_fresh_write() {
     let ended = |at_ms: u64, node, code, signal| {
         let fresh = Moment { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
         let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
@@ -409,13 +418,13 @@ fn only_a_node_that_was_killed_before_its_fresh_write_is_not_blamed_for_it() {
         (finding.violations, finding.inconclusive.len())
     };
     assert_eq!(ended(10, 2, None, Some(SIGKILL)), (0, 1));
-    assert_eq!(ended(11, 2, None, Some(SIGKILL)), (1, 0), "every run ends its nodes");
+    assert_eq!(ended(11, 2, None, Some(SIGKILL)), (1, 0), "every run stops its nodes at the end");
     assert_eq!(ended(10, 1, None, Some(SIGKILL)), (1, 0), "another node");
     assert_eq!(ended(10, 2, Some(101), None), (1, 0), "it panicked");
 }
 
 #[test]
-fn a_slow_sync_of_the_machine_excuses_the_window_that_it_reaches_into() {
+fn slow_machine_sync_excuses_windows_it_overlaps() {
     let excuses = |at_ms: u64, took_ms: u64| {
         let mut evidence = killed(2_000, |_| u64::MAX);
         evidence.machine_syncs.push(MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS });

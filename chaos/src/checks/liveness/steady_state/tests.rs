@@ -1,4 +1,4 @@
-//! What the check of `lasting` catches, and what it lets pass.
+//! Tests of the check for lasting degradation (V15).
 
 use super::*;
 use crate::checks::evidence::Op;
@@ -11,7 +11,7 @@ fn placed() -> Outcome {
     written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })
 }
 
-/// Somebody wants an order at one moment, in a session of its own, and has its answer after so long.
+/// An order in its own session, sent at `came_ms` and completed `took_ms` later.
 fn wish(session: u32, came_ms: u64, took_ms: u64) -> Op {
     let times = [came_ms * MS, (came_ms + took_ms) * MS];
     let mut op = call(u64::from(session), times, place(3), placed());
@@ -23,7 +23,7 @@ fn moments(ops: &[Op]) -> Vec<Moment> {
     ops.iter().map(Moment::of).collect()
 }
 
-/// Of what came from 100 to 200 ms: how many, how many in time, and who was not.
+/// For the orders from 100 to 200 ms: the total, the number served in time, and the late ops.
 fn served(ops: &[Op]) -> (usize, usize, Vec<u64>) {
     let evidence = Evidence { moments: moments(ops), ..Evidence::default() };
     let served = Served::of(&evidence, Asked::NewOrder, 100 * MS..200 * MS, QUICK_NS);
@@ -31,15 +31,15 @@ fn served(ops: &[Op]) -> (usize, usize, Vec<u64>) {
 }
 
 #[test]
-fn who_came_is_served_in_time_if_some_attempt_was_answered_quickly() {
+fn request_is_served_in_time_if_any_attempt_is() {
     assert_eq!(served(&[wish(1, 100, 50), wish(2, 199, 51)]), (2, 1, vec![2]));
     assert_eq!(served(&[wish(1, 99, 1), wish(2, 200, 1)]), (0, 0, vec![]));
-    // Sold out is an answer, not to be done is none.
+    // "Sold out" counts as served. Unknown and not done do not.
     let with = |outcome| call(1, [100 * MS, 101 * MS], place(3), outcome);
     assert_eq!(served(&[with(refused("STOCK_EXHAUSTED"))]), (1, 1, vec![]));
     assert_eq!(served(&[with(unknown())]), (1, 0, vec![1]));
     assert_eq!(served(&[with(Outcome::NotDone { reason: "NO_LEADER".into() })]), (1, 0, vec![1]));
-    // Who asks again asks for the same, from the same moment on.
+    // A retry has the same intended time as the first attempt.
     let again = |op: u64, ended_ms: u64| {
         let mut op = call(op, [120 * MS, ended_ms * MS], place(3), placed());
         (op.invoke.intended_ns, op.invoke.purpose) = (100 * MS, Purpose::Retry);
@@ -54,7 +54,8 @@ fn who_came_is_served_in_time_if_some_attempt_was_answered_quickly() {
     assert_eq!(served(&[on_purpose, payment]), (0, 0, vec![]));
 }
 
-/// What is looked at, broken, unsure, and told: so many of a hundred were served before and after.
+/// Compares two pairs of (total, served in time). Returns the counts of checks, violations and
+/// inconclusive reasons, and the violation's text.
 fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize, usize)) -> (u64, u64, usize, String) {
     let served = |asked, in_time| Served { asked, in_time, late: vec![7] };
     let evidence = Evidence { moments: moments(&[wish(1, 150, 1)]), ..Evidence::default() };
@@ -66,7 +67,7 @@ fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize
 }
 
 #[test]
-fn as_large_a_share_is_served_as_before() {
+fn share_served_in_time_must_recover() {
     let short = |before, after| {
         let (checked, violations, unsure, _) = compared(before, after);
         (checked, violations, unsure)
@@ -74,7 +75,7 @@ fn as_large_a_share_is_served_as_before() {
     assert_eq!(short((100, 80), (200, 152)), (200, 0, 0));
     assert_eq!(short((100, 80), (200, 151)), (200, 1, 0));
     assert_eq!(short((100, 80), (200, 200)), (200, 0, 0));
-    // So few say nothing.
+    // Too few calls are inconclusive.
     assert_eq!(
         [short((50, 50), (50, 0)), short((49, 49), (50, 0)), short((50, 50), (49, 0))],
         [(50, 1, 0), (0, 0, 1), (0, 0, 1)]
@@ -83,7 +84,8 @@ fn as_large_a_share_is_served_as_before() {
     assert!(text.starts_with("75.5 % of the orders") && text.contains("80.0 % before"), "{text}");
 }
 
-/// Buyers come every millisecond; a fault from 1,000 to 1,100 ms; from then on, answers take this long, until 5,000 ms.
+/// Buyers arrive every millisecond until 5,000 ms. A fault lasts from 1,000 to 1,100 ms, and from
+/// its start orders take `took_ms`.
 fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     let orders = (0..5_000).map(|at| wish(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms }));
     let payments = (0..5_000).map(|at| {
@@ -112,10 +114,11 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
 }
 
 #[test]
-fn long_after_the_last_fault_was_over_buyers_are_served_as_before_the_first() {
-    // From 2,100 ms to when the last buyers might not have been waited for, at 4,949.
+fn service_recovers_after_the_last_fault_is_healed() {
+    // The period runs from 2,100 ms to 4,949 ms, after which the tool may not have waited for
+    // responses.
     let looked_at = 2 * (4_949 - 2_100);
     assert_eq!(a_run(&[1], 50), (looked_at, 0, 0));
     assert_eq!(a_run(&[1], 51), (looked_at, 1, 0));
-    assert_eq!([a_run(&[], 50), a_run(&[2], 50)], [(0, 0, 1); 2], "it was never over at node 1");
+    assert_eq!([a_run(&[], 50), a_run(&[2], 50)], [(0, 0, 1); 2], "it was never healed at node 1");
 }

@@ -1,4 +1,4 @@
-//! What the check of `differences` catches, and what it lets pass.
+//! Tests of the comparison of responses with the model.
 
 use super::*;
 use crate::checks::fixtures::{SERIES, refused, serials, unknown, written};
@@ -13,7 +13,7 @@ fn answered(answer: WriteAnswer) -> Outcome {
 }
 
 #[test]
-fn an_answer_is_of_its_kind_and_says_the_same() {
+fn response_must_match_in_kind_and_content() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let placed = |amount_idr, expires_at_ms| WriteAnswer::Placed { amount_idr, expires_at_ms };
     let stamped = |series, number| WriteAnswer::Stamped { series, number, code: "".into() };
@@ -57,7 +57,7 @@ fn an_answer_is_of_its_kind_and_says_the_same() {
 }
 
 #[test]
-fn a_refusal_names_its_reason_and_a_field_that_differs() {
+fn refusal_names_its_reason_and_a_differing_field() {
     let expected = |differs: &[&str]| Answer::Refused {
         reason: "ORDER_ID_REUSED".into(),
         differs: differs.iter().map(|field| (*field).into()).collect(),
@@ -75,13 +75,16 @@ fn a_refusal_names_its_reason_and_a_field_that_differs() {
 }
 
 #[test]
-fn a_difference_is_told_in_the_same_words_for_both_sides() {
+fn difference_describes_both_sides_alike() {
     let told = |expected, outcome| answer_difference(&expected, &outcome).unwrap();
     let paid = answered(WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: Some(serials()) });
     assert_eq!(
         told(Answer::Recorded { outcome: PaymentOutcome::Applied, serials: Some((SERIES, 7, 3)) }, paid),
-        "the log says: payment Applied, 3 serials of A24 from 7; the answer was: payment Applied, 3 serials of A24 from 1000 at 5.0 in term 1"
+        "the log gives: payment Applied, 3 serials of A24 from 7; the response was: payment Applied, 3 serials of A24 from 1000 at 5.0 in term 1"
     );
     let reused = Answer::Refused { reason: "R".into(), differs: vec!["quantity".into(), "account_id".into()] };
-    assert_eq!(told(reused, unknown()), "the log says: refused: R (quantity or account_id); the answer was: unknown: deadline");
+    assert_eq!(
+        told(reused, unknown()),
+        "the log gives: refused: R (quantity or account_id); the response was: unknown: deadline"
+    );
 }

@@ -1,4 +1,4 @@
-//! What the check of `lists` catches, and what it lets pass.
+//! Tests of the comparison of list pages with the model.
 
 use super::*;
 use crate::checks::fixtures::{
@@ -12,17 +12,17 @@ fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
 }
 
 #[test]
-fn a_page_has_the_next_records_and_says_if_there_are_more() {
+fn page_has_the_next_records_and_signals_more() {
     for (shown, size, has_more) in [(&[1, 2, 3][..], 3, false), (&[1, 2], 2, true), (&[1], 2, true), (&[], 2, true)] {
         assert_eq!(fault(shown, size, has_more), None);
     }
     for (shown, size, has_more, told) in [
-        (&[1, 2, 3][..], 2, false, "a page of 2 has 3"),
+        (&[1, 2, 3][..], 2, false, "a page of size 2 has 3"),
         (&[1, 3], 3, true, "#3 was listed where #2 is next"),
         (&[2, 1], 3, true, "#2 was listed where #1 is next"),
-        (&[1, 2, 3, 4], 4, false, "#4 was listed and is none"),
-        (&[1, 2], 3, false, "#3 is of the list, and was not"),
-        (&[], 3, false, "#1 is of the list"),
+        (&[1, 2, 3, 4], 4, false, "#4 was listed, but does not belong"),
+        (&[1, 2], 3, false, "#3 belongs to the list, but was not"),
+        (&[], 3, false, "#1 belongs to the list"),
     ] {
         let fault = fault(shown, size, has_more).unwrap();
         assert!(fault.starts_with(told), "{fault}");
@@ -34,7 +34,7 @@ fn listed(list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<Strin
 }
 
 #[test]
-fn a_page_that_says_more_follows_must_have_an_order_that_was_placed_long_after_its_id_was_made() {
+fn page_must_include_a_late_order_with_an_early_id() {
     let mut ledger = ledger();
     let early = OrderId::default();
     for (log_index, order) in (10..).zip([[0xfd; 16], [0xfe; 16], [0xff; 16], early]) {
@@ -47,7 +47,7 @@ fn a_page_that_says_more_follows_must_have_an_order_that_was_placed_long_after_i
 }
 
 #[test]
-fn a_list_of_orders_has_those_that_were_asked_for() {
+fn order_list_applies_its_filters() {
     let (first, second) = (order(OrderState::Issued), voided_order());
     let all = OrderList::default();
     let placed = |from_ms, until_ms| OrderList { placed: Period { from_ms, until_ms }, ..OrderList::default() };
@@ -64,7 +64,7 @@ fn a_list_of_orders_has_those_that_were_asked_for() {
         (placed(0, 20), false, false),
         (placed(30, 31), false, true),
         (placed(31, 0), false, false),
-        // Nothing is of a period that ends before it begins.
+        // A period that ends before it begins is empty.
         (placed(40, 10), false, false),
     ] {
         let wanted = [(&first, first_is_wanted), (&second, second_is_wanted)];
@@ -79,14 +79,14 @@ fn a_list_of_orders_has_those_that_were_asked_for() {
 }
 
 #[test]
-fn a_list_shows_each_order_as_it_is() {
+fn listed_order_must_match_the_model() {
     let changed = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
     let told = listed(&OrderList::default(), &[changed, voided_order()], false).unwrap();
     assert!(told.contains("stamped"), "{told}");
 }
 
 #[test]
-fn a_list_of_payments_has_those_that_were_asked_for() {
+fn payment_list_applies_its_filters() {
     let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let shown = [("one", payment(PaymentOutcome::Applied)), ("three", paid_back()), ("two", of_second)];
     let all = PaymentList { page_size: 10, ..PaymentList::default() };
@@ -122,7 +122,7 @@ fn a_list_of_payments_has_those_that_were_asked_for() {
 }
 
 #[test]
-fn a_list_shows_each_payment_with_what_is_owed_back_for_it() {
+fn listed_payment_must_include_its_refund() {
     let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let list = PaymentList { page_size: 10, ..PaymentList::default() };
     let told = |one: PaymentSeen, two: PaymentSeen| payments_fault(&ledger(), &list, &[one, paid_back(), two], false);

@@ -1,4 +1,4 @@
-//! What the check of `reads` catches, and what it lets pass.
+//! Tests of the comparison of reads with the model.
 
 use super::*;
 use crate::checks::fixtures::{
@@ -10,7 +10,7 @@ use crate::model::LoggedCommand;
 
 const CONSISTENCY: Consistency = Consistency::Linearizable;
 
-/// At the ledger's index and time.
+/// Checks a read at the ledger's current index and time.
 fn told_of(ledger: &Ledger, request: &Request, answer: ReadAnswer) -> Option<String> {
     let read = Read { read_index: Some(9), ledger_time_ms: ledger.now_ms, answer };
     fault(ledger, request, &read, &SerialCodes::new(KEY))
@@ -21,7 +21,7 @@ fn is_wrong(request: &Request, answer: ReadAnswer) -> bool {
 }
 
 #[test]
-fn an_order_is_shown_as_it_is_or_as_absent() {
+fn order_read_must_match_the_model() {
     let of = |order| Request::GetOrder { order, consistency: CONSISTENCY };
     let shown = |seen: OrderSeen| ReadAnswer::Order(Box::new(seen));
     let there = || order(OrderState::Issued);
@@ -33,7 +33,7 @@ fn an_order_is_shown_as_it_is_or_as_absent() {
 }
 
 #[test]
-fn a_payment_is_shown_as_it_is_or_as_absent() {
+fn payment_read_must_match_the_model() {
     let of = |id| Request::GetPayment { payment: name(id), consistency: CONSISTENCY };
     let shown = |seen: PaymentSeen| ReadAnswer::Payment(Box::new(seen));
     let there = || payment(PaymentOutcome::Applied);
@@ -48,18 +48,18 @@ fn a_payment_is_shown_as_it_is_or_as_absent() {
 }
 
 #[test]
-fn what_is_absent_or_was_not_there_is_told_as_such() {
+fn messages_describe_missing_and_invented_records() {
     let look = |order| Request::GetOrder { order, consistency: CONSISTENCY };
     let of = |id| Request::GetPayment { payment: name(id), consistency: CONSISTENCY };
     let shown = || ReadAnswer::Order(Box::new(order(OrderState::Issued)));
     let paid = || ReadAnswer::Payment(Box::new(payment(PaymentOutcome::Applied)));
     for (request, answer, expected) in [
-        (look(ORDER), ReadAnswer::Absent, "an order was not found that was there"),
-        (look([3; 16]), shown(), "was shown and was not there"),
-        (look(ORDER), paid(), "an order was asked for and something else answered"),
-        (of("one"), ReadAnswer::Absent, "a payment was not found that was there"),
-        (of("none"), paid(), "was shown and was not there"),
-        (of("one"), shown(), "a payment was asked for and something else answered"),
+        (look(ORDER), ReadAnswer::Absent, "an existing order was not found"),
+        (look([3; 16]), shown(), "was returned, but did not exist"),
+        (look(ORDER), paid(), "a lookup of an order returned something else"),
+        (of("one"), ReadAnswer::Absent, "an existing payment was not found"),
+        (of("none"), paid(), "was returned, but did not exist"),
+        (of("one"), shown(), "a lookup of a payment returned something else"),
     ] {
         let told = told_of(&ledger(), &request, answer).unwrap();
         assert!(told.contains(expected), "{told}: {expected}");
@@ -67,7 +67,7 @@ fn what_is_absent_or_was_not_there_is_told_as_such() {
 }
 
 #[test]
-fn a_serial_is_shown_as_what_became_of_it() {
+fn serial_verification_must_match_the_model() {
     let document = [7; 32];
     let mut ledger = ledger();
     let stamp = Request::StampDocument { order: ORDER, document };
@@ -105,14 +105,14 @@ fn a_serial_is_shown_as_what_became_of_it() {
         assert_eq!(asked(at, document, answer.clone()), expected, "{at} {answer:?}");
     }
     let forged = Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
-    assert_eq!(told_of(&ledger, &forged, issued(ORDER)), None, "that it is none of ours, V3 says");
+    assert_eq!(told_of(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
     let code: crate::history::Text = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
     let before = Request::VerifySerial { code, consistency: CONSISTENCY, document: None };
     assert_eq!(told_of(&ledger, &before, ReadAnswer::SerialUnknown), None);
 }
 
 #[test]
-fn a_page_of_what_is_due_has_the_oldest_and_says_if_there_are_more() {
+fn refund_page_has_the_oldest_and_signals_more() {
     let mut ledger = ledger();
     let again = crate::checks::fixtures::pay("four");
     ledger.apply(at(10), 100, &LoggedCommand::Client(again));
@@ -139,7 +139,7 @@ fn a_page_of_what_is_due_has_the_oldest_and_says_if_there_are_more() {
 }
 
 #[test]
-fn all_pages_of_a_list_are_of_one_index() {
+fn all_pages_of_a_list_share_one_index() {
     let orders = ReadAnswer::Orders { orders: vec![order(OrderState::Issued), voided_order()], next_page_token: "".into() };
     let of_two = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
     let payments = vec![payment(PaymentOutcome::Applied), paid_back(), of_two];
@@ -153,7 +153,7 @@ fn all_pages_of_a_list_are_of_one_index() {
 }
 
 #[test]
-fn a_page_of_a_list_ends_early_only_if_more_follow() {
+fn page_ends_early_only_if_more_follow() {
     let next = |has_more| if has_more { "more" } else { "" }.into();
     for (has_more, expected) in [(true, false), (false, true)] {
         let list = Request::ListOrders(Box::new(OrderList { page_size: 9, ..OrderList::default() }));
@@ -166,7 +166,7 @@ fn a_page_of_a_list_ends_early_only_if_more_follow() {
 }
 
 #[test]
-fn a_read_shows_the_policy_and_the_time() {
+fn policy_and_ledger_time_must_match_the_model() {
     let first = || PolicySeen { version: 0, void_refund_percent: 75, void_window_ms: 259_200_000, set: None, set_at_ms: 0 };
     assert!(!is_wrong(&Request::GetPolicy, ReadAnswer::Policy(first())));
     assert!(is_wrong(&Request::GetPolicy, ReadAnswer::Policy(PolicySeen { version: 1, ..first() })));
