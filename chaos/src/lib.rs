@@ -1,15 +1,36 @@
-//! Drills for a stampede cluster: a simulated rush, faults, and a verdict from outside.
+//! Fault-injection drills for a stampede cluster: simulated traffic, faults, and a black-box
+//! checker.
 //!
 //! ```text
 //! scenario → cluster + traffic + faults → history → checks → verdict → report
 //! ```
 //!
-//! What is deliberately absent:
-//! - The stampede library. The client is generated from the protocol files, the model of the ledger is written from their
-//!   comments, the serial code from its specification: a mistake of the system cannot hide in code that both share.
-//! - A way to judge that needs the cluster. [`recheck`] works from the files of a run's folder alone.
+//! | folder | contents |
+//! |---|---|
+//! | [`scenario`] | Scenario files: cluster, load, faults, bounds and guards |
+//! | [`run`] | One drill: its phases, guards, progress display and exit code |
+//! | [`cluster`] | The nodes, local or external, and the collection of their state |
+//! | [`traffic`] | Simulated buyers, payment provider, refund clerk, operator and auditor |
+//! | [`client`] | The gRPC and webhook client, which records every call |
+//! | [`faults`] | Fault planning and injection |
+//! | [`host`] | Disks, networks and resource limits on this machine, and the undo journal |
+//! | [`history`] | The record of a run, and the folder that holds it |
+//! | [`model`] | The reference model of the ledger |
+//! | [`checks`] | The checker: invariants, evidence and the verdict |
+//! | [`report`] | `report.html` and `junit.xml` |
+//! | [`commands`] | The commands other than `run` and `recheck` |
+//! | [`util`] | Statistics, hash maps, task groups and printing |
+//!
+//! [`limits`] holds every bound, and [`proto`] the generated client. The command line is in `cli`,
+//! a module of the binary.
+//!
+//! Two things are deliberately absent:
+//! - The stampede library. The client is generated from the proto files, the model is written from
+//!   their comments, and the serial code from its specification. A defect of the system therefore
+//!   cannot hide in shared code.
+//! - Any check that needs a live cluster. [`run::recheck`] works from a run's folder alone.
 
-// They panic when their reader has gone: see `util::print`.
+// The standard macros panic on a closed pipe; see `util::print`.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod aliases;

@@ -1,4 +1,4 @@
-//! The drill tool's entry point: runs the command that [`cli`] parsed.
+//! Entry point of the drill tool: runs the command that [`cli`] parsed.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -36,14 +36,14 @@ fn main() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => {
-            let is_question = !error.use_stderr();
-            // Nobody can be told that it could not be printed.
+            let is_help = !error.use_stderr();
+            // A failure to print cannot be reported anywhere.
             let _unprinted = error.print();
-            return if is_question { ExitCode::SUCCESS } else { Exit::Usage.into() };
+            return if is_help { ExitCode::SUCCESS } else { Exit::Usage.into() };
         }
     };
     let is_run = matches!(cli.command, Command::Run(_));
-    // A panic is the tool's failure too; its message is printed already.
+    // A panic counts as a failure of the tool. The panic hook has already printed its message.
     let exit = match panic::catch_unwind(AssertUnwindSafe(|| execute(cli.command))) {
         Ok(Ok(exit)) => exit,
         Ok(Err(error)) => {
@@ -53,7 +53,7 @@ fn main() -> ExitCode {
         Err(_) => Exit::ToolFailed,
     };
     if is_run {
-        // Said aloud, and last: whoever starts the tool through make gets 2 from it for every other code than 0.
+        // The last line states the exit code, because make reports every non-zero code as 2.
         say!("exit    {} ({})", exit as u8, exit.meaning());
     }
     exit.into()
@@ -126,7 +126,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     let (nodes, named) = match (cluster, arguments.cluster) {
         (Some(file), Some(path)) => {
             if let Err(error) = file.serves(&scenario) {
-                say!("this cluster cannot run it: {error:#}");
+                say!("this cluster cannot run the scenario: {error:#}");
                 return Ok(Exit::Inconclusive);
             }
             (Nodes::Found { file: Box::new(file), tool }, format!(" --cluster {}", path.display()))
@@ -134,7 +134,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
         _ => {
             let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
             if let Some(missing) = doctor::missing(&scenario, &node) {
-                say!("this machine cannot run it: no {missing}; `stampede-chaos doctor` has the whole list");
+                say!("this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos doctor` for details");
                 return Ok(Exit::Inconclusive);
             }
             let named = arguments.node_binary.map(|path| format!(" --node-binary {}", path.display())).unwrap_or_default();
@@ -155,7 +155,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
         remove_data(&folder)?;
     }
     judgement.print();
-    // Absent if it was stopped before it began.
+    // There is no `run.json` if the run was stopped before it began.
     for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
         say!("build   {program} {version}");
     }
@@ -164,7 +164,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     Ok(judgement.exit)
 }
 
-/// Commands of the cluster file that the caller names.
+/// Loads the commands that the user authorised by passing a cluster file.
 fn confirmed(cluster: Option<&Path>) -> anyhow::Result<Confirmed> {
     Ok(cluster.map(ClusterFile::load).transpose()?.map(|file| file.confirmed()).unwrap_or_default())
 }
@@ -182,7 +182,8 @@ fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {
     shrink::shrink(&failed, &options, &Interrupt::listen()?)
 }
 
-/// Prints what is to be said of earlier runs. A folder that is none is the caller's mistake, a damaged one is not.
+/// Prints a text about earlier runs. A missing run is a usage error; a corrupt one is a tool
+/// failure.
 fn of_runs<const N: usize>(
     folders: [anyhow::Result<RunFolder>; N],
     text: impl FnOnce(&[PastRun; N]) -> String,
@@ -194,7 +195,7 @@ fn of_runs<const N: usize>(
             Err(error) => return Ok(usage(&error)),
         }
     }
-    let found = <[PastRun; N]>::try_from(found).expect("one for each folder");
+    let found = <[PastRun; N]>::try_from(found).expect("one run was read for each folder");
     print_whole(&text(&found))?;
     Ok(Exit::Held)
 }
@@ -206,15 +207,16 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
     };
     print_whole(&runs::list::render(&runs, output))?;
     for why in left_out {
-        say_aside!("left out: {why}");
+        say_aside!("skipped: {why}");
     }
     Ok(Exit::Held)
 }
 
-/// Of a command that does nothing else: it has failed if its text is lost, but for a reader that has gone.
+/// Prints the output of a command that does nothing else, so any write error but a closed pipe
+/// fails it.
 fn print_whole(text: &str) -> anyhow::Result<()> {
     match stdout().write_all(text.as_bytes()) {
-        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => anyhow::bail!("the output was not written whole: {cause}"),
+        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => anyhow::bail!("failed to write the output: {cause}"),
         _ => Ok(()),
     }
 }
@@ -224,7 +226,7 @@ fn usage(error: &anyhow::Error) -> Exit {
     Exit::Usage
 }
 
-/// Short enough to be read out: the run itself is repeated from it.
+/// Picks a seed that is short enough to read aloud.
 fn new_seed() -> u64 {
     const SEEDS: u128 = 1_000_000;
     let nanos = run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);

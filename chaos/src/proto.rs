@@ -1,4 +1,4 @@
-//! Client code generated from `../proto`: the only thing that the drill knows of the system it judges.
+//! Client code generated from `../proto`, the tool's only knowledge of the system under test.
 #![allow(clippy::all, clippy::pedantic, unreachable_pub, unused_qualifications, missing_docs)]
 
 pub mod stampede {

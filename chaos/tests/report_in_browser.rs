@@ -1,7 +1,9 @@
-//! `make report-check`: the report in a headless Chromium. Not among `cargo test`, for it needs a browser.
+//! `make report-check`: the report in headless Chromium. `cargo test` omits it, as it needs a
+//! browser.
 //!
-//! A script of the test's own drags, double-clicks and follows a link as a reader would, and tells what it saw. The pictures are
-//! for eyes: wide and narrow, light and dark, of a run that held and of one that did not.
+//! An injected script drags, double-clicks and follows a link as a reader would, and reports what
+//! it saw. The screenshots are for manual review: wide and narrow, light and dark, of a passing run
+//! and of a failing one.
 
 #![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
 
@@ -25,16 +27,16 @@ const WINDOWS: [(&str, u32, u32, bool); 4] = [
     ("phone-dark", 390, 4_000, true),
 ];
 
-/// Before anything of the page: whatever fails is told.
+/// Runs before the page, and collects its errors.
 const LISTEN: &str = r"<script>
 const failures = [];
 addEventListener('error', (event) => failures.push(event.message));
 addEventListener('securitypolicyviolation', (event) => failures.push(event.violatedDirective));
-// Events that no finger makes have no pointer to be captured.
+// Synthetic events have no pointer to capture.
 Element.prototype.setPointerCapture = () => {};
 </script>";
 
-/// After it: does what a reader does.
+/// Runs after the page, and acts as a reader.
 const READ: &str = r"<script>
 const drawings = [...document.querySelectorAll('.stack svg')];
 const views = () => [...new Set(drawings.map((drawing) => drawing.getAttribute('viewBox')))];
@@ -64,13 +66,13 @@ document.body.append(pre);
 
 fn browser() -> PathBuf {
     if let Some(named) = std::env::var_os("CHROMIUM").map(PathBuf::from) {
-        assert!(named.is_file(), "CHROMIUM names {}, which is no program", named.display());
+        assert!(named.is_file(), "CHROMIUM names {}, which is not a file", named.display());
         return named;
     }
     let folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
     let mut programs = PROGRAMS.iter().flat_map(|program| folders.iter().map(move |folder| folder.join(program)));
     programs.find(|program| program.is_file()).expect(
-        "this check needs Chromium, and there is none in the PATH: install it (Debian: apt-get install chromium), or name it in CHROMIUM",
+        "this check needs Chromium, which is not in PATH; install it (Debian: apt-get install chromium), or set CHROMIUM to its path",
     )
 }
 
@@ -82,7 +84,8 @@ struct Browser {
 impl Browser {
     fn open(&self, page: &Path, width: u32, height: u32, arguments: &[&str]) -> String {
         let output = Command::new(&self.program)
-            // (As root, as in a container, it starts only without its sandbox. The page is our own.)
+            // As root, such as in a container, Chromium starts only without its sandbox. The page
+            // is trusted.
             .args(["--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run"])
             .arg(format!("--user-data-dir={}", self.profile.path().display()))
             .arg(format!("--window-size={width},{height}"))
@@ -91,7 +94,7 @@ impl Browser {
             .stderr(Stdio::null())
             .output()
             .expect("the browser starts");
-        assert!(output.status.success(), "the browser ended with {}", output.status);
+        assert!(output.status.success(), "the browser exited with {}", output.status);
         String::from_utf8(output.stdout).unwrap()
     }
 
@@ -102,7 +105,7 @@ impl Browser {
         assert!(to.is_file(), "{} was not drawn", to.display());
     }
 
-    /// What [`READ`] told.
+    /// Returns what [`READ`] observed.
     fn read(&self, page: &Path, width: u32) -> Value {
         let text = std::fs::read_to_string(page).unwrap();
         let text = text.replacen("<head>", &format!("<head>{LISTEN}"), 1).replacen("</body>", &format!("{READ}</body>"), 1);
@@ -110,11 +113,11 @@ impl Browser {
         std::fs::write(&probed, text).unwrap();
         let dom = self.open(&probed, width, 1_000, &["--dump-dom"]);
         let told = dom.split("<pre id=\"told\">").nth(1).and_then(|rest| rest.split("</pre>").next());
-        serde_json::from_str(told.unwrap_or_else(|| panic!("the page's script did not come to its end:\n{dom}"))).unwrap()
+        serde_json::from_str(told.unwrap_or_else(|| panic!("the page's script did not finish:\n{dom}"))).unwrap()
     }
 }
 
-/// From and to, milliseconds, of the one stretch that all drawings show.
+/// The time range that all drawings show, in milliseconds.
 fn stretch(told: &Value, when: &str) -> (f64, f64) {
     let views = told[when].as_array().unwrap();
     assert_eq!(views.len(), 1, "{when}: the drawings show the same stretch: {told:#}");
@@ -139,7 +142,7 @@ fn runs() -> [(&'static str, Run); 2] {
 }
 
 #[test]
-fn the_report_is_read_and_zoomed_in_a_browser() {
+fn report_renders_and_zooms_in_a_browser() {
     let browser = Browser { program: browser(), profile: tempfile::tempdir().unwrap() };
     let pictures = Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-check");
     std::fs::create_dir_all(&pictures).unwrap();
@@ -165,5 +168,5 @@ fn the_report_is_read_and_zoomed_in_a_browser() {
             assert!(told["readout"].as_str().unwrap().parse::<f64>().is_ok(), "{window}: {told:#}");
         }
     }
-    println!("The pictures are in {}: look at them.", pictures.display());
+    println!("Review the screenshots in {}", pictures.display());
 }

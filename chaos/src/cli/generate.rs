@@ -1,4 +1,4 @@
-//! The `generate` command: shell completions and manual pages, derived from the command definitions.
+//! The `generate` command: shell completions and manual pages from the command definitions.
 
 use std::path::PathBuf;
 
@@ -12,10 +12,13 @@ use super::Cli;
 #[derive(Subcommand)]
 pub(crate) enum Generate {
     /// Print a completion script: `source <(stampede-chaos generate completion bash)`
-    Completion { shell: Shell },
+    Completion {
+        /// The shell to generate the script for.
+        shell: Shell,
+    },
     /// Print the manual page, or write one page for each command with --dir.
     Man {
-        /// An existing folder to write to; files of the same names are replaced.
+        /// An existing folder to write to; files with the same names are replaced.
         #[arg(long)]
         dir: Option<PathBuf>,
     },

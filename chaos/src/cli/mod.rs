@@ -1,4 +1,4 @@
-//! The drill tool's commands and flags.
+//! Commands, flags and help text of the drill tool.
 
 pub(crate) mod generate;
 
@@ -15,27 +15,27 @@ use stampede_chaos::limits;
 use stampede_chaos::scenario::Span;
 
 const EXIT_CODES: &str = "Exit codes:
-  0    held
-  1    an invariant was broken
-  2    inconclusive: a required fault did not land, an outcome stayed unknown
-  3    the tool or its surroundings failed
-  4    stopped by a guard, healed
-  5    healing left something behind
-  64   usage
+  0    held: the run passed
+  1    an invariant was violated
+  2    inconclusive: for example, a required fault did not take effect or an outcome stayed unknown
+  3    the tool or its environment failed
+  4    a guard stopped the run, which was then cleaned up
+  5    clean-up left something behind
+  64   usage error
   130  interrupted
 
-With --fail-on safety, an objective (recovery time, latency, goodput) that is missed or inconclusive does not change the code.";
+With --fail-on safety, a missed or inconclusive objective (recovery time, latency, goodput) does not affect the exit code.";
 
 const SHRINK_EXIT_CODES: &str = "Exit codes:
-  0    there is a smallest scenario
-  2    the failure did not show again, or this machine cannot run the scenario
-  3    the tool or its surroundings failed
-  5    healing left something behind
-  64   usage, or a run that broke no invariant
+  0    the smallest scenario was written
+  2    the failure did not recur, or this machine cannot run the scenario
+  3    the tool or its environment failed
+  5    clean-up left something behind
+  64   usage error, or the run violated no invariant
   130  interrupted; the smallest scenario so far is kept";
 
 #[derive(Parser)]
-#[command(name = "stampede-chaos", version, about = "Breaks a stampede cluster during a rush, and says whether it held", after_help = EXIT_CODES)]
+#[command(name = "stampede-chaos", version, about = "Inject faults into a stampede cluster under load, and check its invariants", after_help = EXIT_CODES)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -43,111 +43,123 @@ pub(crate) struct Cli {
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Run a scenario against nodes that it starts on this machine, or against a cluster that runs already, and judge it.
+    /// Run a scenario against local nodes or an existing cluster, and check the result.
     #[command(after_help = EXIT_CODES)]
     Run(RunArguments),
-    /// Judge an earlier run again: its folder, or its name under target/drills.
+    /// Check an earlier run again from its folder, and rewrite its verdict and reports.
     Recheck {
+        /// The run's folder, or its name in target/drills.
         run: PathBuf,
         #[command(flatten)]
         gate: Gate,
     },
-    /// What an earlier run came to: verdict, faults, violations, figures.
+    /// Show the verdict, faults, violations and statistics of an earlier run.
     Show {
-        /// Its folder, or its name under target/drills; the newest one there if not given.
+        /// The run's folder, or its name in target/drills (default: the newest run there).
         run: Option<PathBuf>,
         #[command(flatten)]
         output: Output,
     },
-    /// Earlier runs, the newest first.
+    /// List earlier runs, newest first.
     List {
-        /// Holds the runs' folders.
+        /// The folder that contains the runs.
         #[arg(default_value = DRILLS)]
         folder: PathBuf,
         #[command(flatten)]
         output: Output,
     },
-    /// What differs between two runs, and by how much.
+    /// Compare the results and statistics of two runs.
     Diff {
-        /// A run's folder, or its name under target/drills.
+        /// The first run's folder, or its name in target/drills.
         a: PathBuf,
+        /// The second run's folder, or its name in target/drills.
         b: PathBuf,
         #[command(flatten)]
         output: Output,
     },
-    /// Leave out faults of a run that broke an invariant as long as it still breaks, and print the smallest scenario.
+    /// Reduce a failed run to the smallest scenario that still fails, and print it.
     #[command(after_help = SHRINK_EXIT_CODES)]
     Shrink(ShrinkArguments),
-    /// Print what a run would do: phases, load, each fault with its moment.
+    /// Print what a run would do, without running it: phases, load and the time of each fault.
     Plan {
-        /// A scenario's file, or the name of one that is built in.
+        /// A scenario file, or the name of a built-in scenario.
         scenario: String,
+        /// Seed for the fault schedule.
         #[arg(long, default_value_t = 1)]
         seed: u64,
     },
-    /// Run builds with deliberate defects: each must be found, and sound builds must be found sound.
+    /// Validate the checker: it must find every planted bug, and pass the bug-free build.
     PlantedBugs {
-        /// The `stampede` of a build with the feature `planted-bugs`.
+        /// The stampede program, built with the feature `planted-bugs`.
         #[arg(long)]
         planted_binary: PathBuf,
+        /// The bug-free stampede program (default: next to this tool, or target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
-        /// Only these bugs.
+        /// Look only for these bugs, given as comma-separated numbers.
         #[arg(long, value_delimiter = ',')]
         only: Vec<u8>,
-        /// Seeds tried for each bug.
+        /// Maximum number of seeds to try for each bug.
         #[arg(long, default_value_t = planted::SEEDS_MAX)]
         seeds: u64,
-        /// Runs of the sound build.
+        /// Number of runs of the bug-free build.
         #[arg(long, default_value_t = planted::CLEAN_RUNS)]
         clean_runs: u64,
-        /// Times that each bug is looked for, each time with other seeds.
+        /// Number of times to find each bug, with different seeds each time.
         #[arg(long, default_value_t = 1)]
         finds: u64,
-        /// A file with the place for the table of what was found, such as chaos/README.md.
+        /// Update the kill matrix between its markers in this file, such as
+        /// docs/drills/validation.md.
         #[arg(long)]
         table: Option<PathBuf>,
     },
-    /// Run every scenario that is built in, or those named, with seed after seed: each must hold.
+    /// Run built-in scenarios with several seeds each; every run must pass.
     #[command(after_help = EXIT_CODES)]
     Suite {
+        /// Names of built-in scenarios (default: all).
         scenarios: Vec<String>,
-        /// Seeds for each scenario.
+        /// Number of seeds for each scenario.
         #[arg(long, default_value_t = 3)]
         seeds: u64,
-        /// The first of them: so that many seeds can be run in several sittings.
+        /// The first seed; use it to split a range of seeds across invocations.
         #[arg(long, default_value_t = 1)]
         first_seed: u64,
-        /// Runs at once, of scenarios that leave room for another; one for two cores if not given.
+        /// Number of concurrent runs, except for scenarios that must run alone (default: one for
+        /// every two cores).
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(limits::JOBS_MAX)))]
         jobs: Option<u16>,
+        /// The stampede program (default: next to this tool, or target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
         #[command(flatten)]
         gate: Gate,
     },
-    /// Say which kinds of faults work on this machine, and which scenarios can run.
+    /// Test which kinds of fault work on this machine, and list the scenarios that can run.
     Doctor {
-        /// The stampede program; beside this tool or target/debug/stampede if not given.
+        /// The stampede program (default: next to this tool, or target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
     },
-    /// Take back what a run left on this machine whose tool was killed: processes, namespaces, mounts, frozen file systems, control groups.
+    /// Clean up after a killed run: undo its processes, namespaces, mounts, frozen file systems and
+    /// control groups.
     Heal {
-        /// A run's folder, or one with runs.
+        /// A run's folder, or a folder that contains runs.
         #[arg(default_value = DRILLS)]
         folder: PathBuf,
-        /// The file of a cluster that the tool did not start: its commands may be run. Those of a journal alone never are.
+        /// Allow the commands of this cluster file to run. A command that only a run's journal
+        /// names is never run.
         #[arg(long)]
         cluster: Option<PathBuf>,
     },
     /// Generate shell completions or manual pages.
     #[command(subcommand)]
     Generate(generate::Generate),
-    /// Takes back what a tool that died did. Started by the tool.
+    /// Clean up if the tool dies. The tool starts this command itself.
     #[command(name = watchdog::COMMAND, hide = true)]
     Watchdog {
+        /// The run's folder.
         run: PathBuf,
+        /// Allow the commands of this cluster file to run.
         #[arg(long)]
         cluster: Option<PathBuf>,
     },
@@ -155,41 +167,43 @@ pub(crate) enum Command {
 
 #[derive(clap::Args)]
 pub(crate) struct Gate {
-    /// Which verdicts decide the exit code.
+    /// The verdicts that decide the exit code.
     #[arg(long, value_enum, value_name = "VERDICT", default_value_t)]
     pub(crate) fail_on: FailOn,
 }
 
 #[derive(clap::Args)]
 pub(crate) struct Output {
-    /// How data is printed.
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
 }
 
 #[derive(clap::Args)]
 pub(crate) struct RunArguments {
-    /// A scenario's file, or the name of one that is built in.
+    /// A scenario file, or the name of a built-in scenario.
     pub(crate) scenario: String,
-    /// Faults and buyers are drawn from it; a new one if not given.
+    /// Seed for the buyers and the fault schedule (default: a new seed).
     #[arg(long)]
     pub(crate) seed: Option<u64>,
-    /// The run's folder; a new one under target/drills if not given.
+    /// The run's folder (default: a new folder in target/drills).
     #[arg(long)]
     pub(crate) out: Option<PathBuf>,
-    /// The stampede program; beside this tool or target/debug/stampede if not given.
+    /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
-    /// A line a second, also on a terminal.
+    /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]
     pub(crate) plain: bool,
-    /// A file that tells of a cluster that runs already: where its nodes are, and commands that kill, pause and cut them.
+    /// Drill an existing cluster. The file gives its nodes' addresses and the commands that kill,
+    /// pause and partition them.
     #[arg(long, conflicts_with_all = ["node_binary", "keep_data"])]
     pub(crate) cluster: Option<PathBuf>,
-    /// Serve /metrics here while the run lasts, with the faults that are on as stampede_drill_active; such as 127.0.0.1:9470.
+    /// Serve /metrics on this address during the run, such as 127.0.0.1:9470; stampede_drill_active
+    /// shows the active faults.
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) metrics: Option<SocketAddr>,
-    /// Keep the nodes' data directories also when all went well.
+    /// Keep the nodes' data directories even if the run passes.
     #[arg(long)]
     pub(crate) keep_data: bool,
     #[command(flatten)]
@@ -198,21 +212,22 @@ pub(crate) struct RunArguments {
 
 #[derive(clap::Args)]
 pub(crate) struct ShrinkArguments {
-    /// A run's folder, or its name under target/drills.
+    /// The failed run's folder, or its name in target/drills.
     pub(crate) run: PathBuf,
-    /// Runs of a candidate before it counts as sound; one that fails is enough.
+    /// Number of runs that a candidate must pass to be discarded; a single failure keeps it.
     #[arg(long, default_value_t = shrink::REPEATS, value_parser = clap::value_parser!(u32).range(1..=i64::from(shrink::REPEATS_MAX)))]
     pub(crate) repeat: u32,
-    /// Runs in all, at most.
+    /// Maximum total number of runs.
     #[arg(long, default_value_t = shrink::RUNS, value_parser = clap::value_parser!(u32).range(1..=i64::from(shrink::RUNS_MAX)))]
     pub(crate) runs_max: u32,
-    /// No run begins after so long.
+    /// Start no further run after this much time.
     #[arg(long, default_value = "2h", value_parser = |text: &str| Span::try_from(text.to_owned()))]
     pub(crate) time_max: Span,
-    /// Holds a folder for each run, and the smallest scenario; a new one under target/drills if not given.
+    /// The folder for the trial runs and the smallest scenario (default: a new folder in
+    /// target/drills).
     #[arg(long)]
     pub(crate) out: Option<PathBuf>,
-    /// The stampede program; beside this tool or target/debug/stampede if not given.
+    /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
 }

@@ -1,4 +1,4 @@
-//! `stampede-chaos doctor`: which back ends of faults work on this machine, found by using each, and which scenarios can run.
+//! The `doctor` command: tests each fault back end on this machine, and lists runnable scenarios.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -14,7 +14,7 @@ use crate::host::resources::probe;
 use crate::say;
 use crate::scenario::{self, BUILT_IN, Scenario};
 
-/// What faults are made with.
+/// A mechanism for injecting faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum BackEnd {
     Signals,
@@ -51,19 +51,17 @@ impl BackEnd {
     const fn meaning(self) -> &'static str {
         match self {
             Self::Signals => "kill, stop and pause processes",
-            Self::Network(scenario::BackEnd::Proxies) => {
-                "cut, delay and flap links between nodes, each direction by itself, on loopback"
-            }
+            Self::Network(scenario::BackEnd::Proxies) => "cut, delay and flap links between nodes, per direction, on loopback",
             Self::Network(scenario::BackEnd::Switch) => {
-                "the same and bad links, packet by packet: network namespaces and TUN, as root"
+                "cut, delay, flap and impair links, per packet: network namespaces and TUN, as root"
             }
             Self::Network(scenario::BackEnd::Nftables) => {
-                "cut and flap links by rules of the kernel: network namespaces and nft, as root"
+                "cut and flap links with firewall rules: network namespaces and nft, as root"
             }
-            Self::Disks => "power cuts, stalls and failures of disks: ext4 in files, on loop devices, as root",
-            Self::Groups => "limits of processor and memory: control groups of version 1 or 2, as root",
-            Self::Descriptors => "limits of files and connections: prlimit",
-            Self::Controls => "wrong clocks and crash points: orders to the process, which only a build for drills takes",
+            Self::Disks => "cut power to, stall and fail disks: ext4 images on loop devices, as root",
+            Self::Groups => "limit CPU and memory: control groups v1 or v2, as root",
+            Self::Descriptors => "limit open files and connections: prlimit",
+            Self::Controls => "skew clocks and trigger crash points: needs a build with the feature drill-controls",
         }
     }
 
@@ -79,7 +77,7 @@ impl BackEnd {
     }
 
     /// # Errors
-    /// It does not work here, and why.
+    /// The back end does not work on this machine.
     fn probe(self, node: &Path) -> anyhow::Result<()> {
         match self {
             Self::Signals => probe_signals(),
@@ -92,7 +90,7 @@ impl BackEnd {
     }
 }
 
-/// The name and the meaning of each back end that a scenario uses.
+/// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
     BackEnd::ALL.into_iter().filter(|one| one.is_used_by(scenario)).map(|one| (one.name(), one.meaning())).collect()
 }
@@ -121,7 +119,7 @@ fn probe_controls(node: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Why `scenario` cannot run on this machine with this program of a node; `None` if it can.
+/// The reason why `scenario` cannot run on this machine with this node program, if there is one.
 #[must_use]
 pub fn missing(scenario: &Scenario, node: &Path) -> Option<String> {
     let used = BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(scenario));
@@ -160,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scenario_uses_what_its_faults_need() {
+    fn scenario_uses_the_back_ends_of_its_faults() {
         let used = |name: &str| -> Vec<&str> {
             let (scenario, _) = Scenario::load(name).unwrap();
             BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).map(BackEnd::name).collect()
@@ -177,13 +175,13 @@ mod tests {
     }
 
     #[test]
-    fn what_needs_no_privilege_works() {
+    fn unprivileged_back_ends_work() {
         let (scenario, _) = Scenario::load("bridge").unwrap();
         assert_eq!(missing(&scenario, Path::new("/bin/false")), None);
     }
 
     #[test]
-    fn a_program_that_takes_no_orders_cannot_have_its_clock_set() {
+    fn clock_faults_need_drill_controls() {
         let (scenario, _) = Scenario::load("clock-jump").unwrap();
         let told = missing(&scenario, Path::new("/bin/echo")).unwrap();
         assert!(told.contains("without the feature drill-controls"), "{told}");

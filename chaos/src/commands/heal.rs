@@ -1,5 +1,7 @@
-//! `stampede-chaos heal`: takes back what runs left on the machine whose tool and watchdog are both gone, and to nodes elsewhere by
-//! commands that the caller names.
+//! The `heal` command: cleans up after runs whose tool and watchdog were both killed.
+//!
+//! It undoes changes to this machine and, with the commands of a given cluster file, to external
+//! nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -11,8 +13,8 @@ use crate::host::undo::{self, Confirmed, Healed};
 use crate::limits;
 use crate::say;
 
-/// Of one run's folder, or of every run in a folder of runs. One whose tool is at work is left alone; one that cannot be healed does
-/// not keep the others from it. Commands are run that are `confirmed`.
+/// Cleans up one run, or every run in a folder. Runs in progress are skipped, and a failure on one
+/// run does not stop the others. Only `confirmed` commands are executed.
 ///
 /// # Errors
 /// The folder is not there, or cannot be read.
@@ -36,18 +38,19 @@ pub fn heal_and_print(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Ex
     let (exit, said) = match (is_clean, at_work) {
         (false, _) => (Exit::Residue, "something is left behind: see above"),
         (true, 0) => (Exit::Held, "nothing is left behind"),
-        (true, _) => (Exit::Inconclusive, "what is at work was left alone, and nobody knows yet what it will leave behind"),
+        (true, _) => (Exit::Inconclusive, "runs in progress were skipped; they may still leave something behind"),
     };
     say!("{said}");
     Ok(exit)
 }
 
-/// `None`: its tool is at work.
+/// Returns `None` if the run is still in progress.
 fn healed(run: &Path, confirmed: &Confirmed) -> anyhow::Result<Option<Healed>> {
     if undo::is_at_work(run)? { Ok(None) } else { undo::heal(run, limits::ORPHANS_SHOWN, confirmed).map(Some) }
 }
 
-/// The folder itself, or those in it, and in those of a `shrink` in it. None, where runs are kept and nothing was ever run.
+/// Finds the runs: the folder itself, its children, and the trials of a `shrink` in it. The default
+/// folder may be missing if nothing was ever run.
 fn runs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if undo::has_journal(folder) {
         return Ok(vec![folder.to_owned()]);
@@ -77,7 +80,7 @@ mod tests {
     use crate::host::undo::{Journal, Undo};
 
     #[test]
-    fn of_a_folder_of_runs_each_is_healed_that_nobody_works_on() {
+    fn heal_finds_every_run_and_skips_active_ones() {
         let folder = tempfile::tempdir().unwrap();
         for run in ["one", "two"] {
             std::fs::create_dir(folder.path().join(run)).unwrap();
@@ -99,7 +102,7 @@ mod tests {
         assert_eq!(
             heal_and_print(folder.path(), &Confirmed::default()).unwrap(),
             Exit::Residue,
-            "nobody knows what is left of it"
+            "a corrupt journal may hide leftovers"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! `plan`: what a run would do, without doing it.
+//! The `plan` command: prints what a run would do, without running it.
 
 use std::fmt::Write;
 
@@ -21,17 +21,20 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
     writeln!(text, "cluster    {} local processes, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
     if scenario.needs_network() {
-        writeln!(text, "network    {}: between the nodes alone, clients call past it", scenario.network.back_end.name())?;
+        writeln!(text, "network    {}: peer traffic only; clients bypass it", scenario.network.back_end.name())?;
     }
     for (name, meaning) in doctor::back_ends_of(scenario) {
         writeln!(text, "back end   {name}: {meaning}")?;
     }
-    writeln!(text, "traffic    {} buyers, {} in the mean, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
+    writeln!(text, "traffic    {} buyers, {} on average, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
     if let Some(share) = traffic.capacity_share {
-        writeln!(text, "           at most; the run measures the cluster's capacity first, and sends {share} of it")?;
+        writeln!(
+            text,
+            "           these are upper limits: the run first measures the cluster's capacity, and sends {share} of it"
+        )?;
     }
     writeln!(text, "phases     warm-up {}, faults {}, settle {}", phases.warm_up, phases.faults, phases.settle)?;
-    writeln!(text, "faults     (the target is whoever has the role when the fault fires)")?;
+    writeln!(text, "faults     (each targets the node that has the role when the fault fires)")?;
     let plan = faults::plan::plan(scenario, seed);
     if plan.faults.is_empty() && plan.when.is_empty() {
         writeln!(text, "  none")?;
@@ -43,10 +46,10 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
         let (times, within_s, apart_ms) = (when.rounds.len(), when.within_ms / 1_000, when.apart_ms);
         writeln!(
             text,
-            "  when {}: at most {times} times (must land {} times), in the first {within_s} s, {apart_ms} ms apart from others",
+            "  when {}: at most {times} times (must take effect {} times), in the first {within_s} s, {apart_ms} ms apart from other faults",
             when.state, when.required
         )?;
-        // Each time the same, under other numbers.
+        // Every round is the same except for its fault numbers.
         if let Some(round) = when.rounds.first() {
             write_faults(text, scenario, round, "+")?;
         }
@@ -57,7 +60,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
     write_undo(text, scenario)?;
     if scenario.faults.kinds().any(|kind| kind.hurt() == Hurt::LosesDisks) {
-        writeln!(text, "           (not a disk that was lost: its node is another member from then on)")?;
+        writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
     }
     let guards = &scenario.guards;
     write!(text, "guards     {} of wall time, {} of disk", guards.wall_time, guards.disk)?;
@@ -65,7 +68,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
         write!(text, ", {silence} without contact")?;
     }
     if let Some(left) = guards.nodes_left_min(scenario.cluster.nodes) {
-        write!(text, ", {left} nodes left by each fault")?;
+        write!(text, ", at least {left} nodes unaffected by each fault")?;
     }
     if let Some(money) = guards.money_at_risk {
         write!(text, ", {} IDR at risk for {}", money.above_idr, money.lasts)?;
@@ -73,21 +76,22 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     writeln!(text)
 }
 
-/// Faults that are aimed at once are counted together, as `guards.quorum_margin` does. `at`: what their moments count from.
+/// Overlapping faults are counted together, as `guards.quorum_margin` does. `at` labels the origin
+/// of their times.
 fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault], at: &str) -> std::fmt::Result {
     let nodes = scenario.cluster.nodes;
     let (fewest, most) = faults::nodes_left(together, nodes);
     let left = if fewest == most { most.to_string() } else { format!("{fewest} to {most}") };
     let refused = match scenario.guards.nodes_left_min(nodes).map(usize::from) {
         Some(needed) if most < needed => "  (guards.quorum_margin ends the run here)",
-        Some(needed) if fewest < needed => "  (guards.quorum_margin may end the run here, by who leads)",
+        Some(needed) if fewest < needed => "  (guards.quorum_margin may end the run here, depending on the leader)",
         _ => "",
     };
     for fault in together {
-        let beside = fault.beside.map(|other| format!("  (while fault {other} lasts)")).unwrap_or_default();
+        let beside = fault.beside.map(|other| format!("  (during fault {other})")).unwrap_or_default();
         let (number, kind, at_ms, lasts_ms) = (fault.number, fault.kind.name(), fault.at_ms, fault.lasts_ms);
         let planned = format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
-        writeln!(text, "  {planned}  there meanwhile: {left} of {nodes}{beside}{refused}")?;
+        writeln!(text, "  {planned}  nodes unaffected: {left} of {nodes}{beside}{refused}")?;
     }
     Ok(())
 }
@@ -97,12 +101,12 @@ fn write_undo(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
     let steps = [
         (has(Hurt::Pauses), "paused nodes are resumed"),
         (scenario.faults.need_network(), "links are healed"),
-        (has(Hurt::WrongsClocks), "clocks are set right"),
+        (has(Hurt::WrongsClocks), "clocks are reset"),
         (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
         (has(Hurt::StallsDisks) || has(Hurt::SlowsDisks), "frozen disks are thawed"),
-        (true, "at the end all nodes are stopped, their data removed"),
+        (true, "at the end all nodes are stopped and their data is removed"),
         (scenario.faults.need_disks(), "their disks are unmounted"),
-        (scenario.network.back_end != BackEnd::Proxies, "their network namespaces go with them"),
+        (scenario.network.back_end != BackEnd::Proxies, "their network namespaces are removed"),
         (scenario.needs_groups(), "their control groups are removed"),
     ];
     writeln!(text, "undo       every node that is down is started")?;
@@ -115,13 +119,13 @@ mod tests {
     use crate::scenario::FaultKind;
 
     #[test]
-    fn faults_that_overlap_are_counted_together_and_a_node_that_both_hit_once() {
+    fn overlapping_faults_count_each_node_once() {
         let (mut scenario, _) = Scenario::load("paid-and-paused").unwrap();
         scenario.guards.quorum_margin = Some(0);
         for (kind, told) in [
-            (FaultKind::MuteLeader, "meanwhile: 2 of 3\n"),
-            (FaultKind::KillFollower, "meanwhile: 1 of 3  (guards.quorum_margin ends"),
-            (FaultKind::KillMinority, "meanwhile: 1 to 2 of 3  (guards.quorum_margin may end"),
+            (FaultKind::MuteLeader, "unaffected: 2 of 3\n"),
+            (FaultKind::KillFollower, "unaffected: 1 of 3  (guards.quorum_margin ends"),
+            (FaultKind::KillMinority, "unaffected: 1 to 2 of 3  (guards.quorum_margin may end"),
         ] {
             scenario.faults.when[0].faults[1].kind = kind;
             let text = plan(&scenario, 7);
@@ -130,14 +134,14 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_names_the_back_ends_of_its_scenario_and_what_is_taken_back_of_each() {
+    fn plan_lists_back_ends_and_undo_steps() {
         let of = |name: &str| plan(&Scenario::load(name).unwrap().0, 7);
         for (name, told) in [
             ("stall-disk-leader", "back end   disks"),
             ("stall-disk-leader", "thawed"),
             ("power-cut", "unmounted"),
             ("limit-cpu", "control groups are removed"),
-            ("lossy-links", "namespaces go"),
+            ("lossy-links", "namespaces are removed"),
             ("clock-jump", "back end   controls"),
         ] {
             assert!(of(name).contains(told) && !of("clean").contains(told), "{name}: {told}");
@@ -145,29 +149,29 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_names_every_fault_with_its_moment() {
+    fn plan_lists_every_fault() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         let text = plan(&scenario, 7);
         assert_eq!(text.matches("undone after").count(), 10);
-        assert!(text.contains("there meanwhile: 0 of 3") && !text.contains("network  "));
+        assert!(text.contains("nodes unaffected: 0 of 3") && !text.contains("network  "));
         let (scenario, _) = Scenario::load("lossy-links").unwrap();
         assert!(plan(&scenario, 7).contains("network    switch"));
         let (scenario, _) = Scenario::load("lost-disk").unwrap();
         let text = plan(&scenario, 7);
         assert_eq!(text.matches("lose-disk-follower undone after").count(), 5);
-        assert!(text.contains("there meanwhile: 2 of 3") && text.contains("not a disk that was lost"), "{text}");
+        assert!(text.contains("nodes unaffected: 2 of 3") && text.contains("a lost disk is not restored"), "{text}");
     }
 
     #[test]
-    fn a_plan_says_which_faults_fire_while_another_lasts() {
+    fn plan_marks_overlapping_faults() {
         let (swarm, _) = Scenario::load("swarm").unwrap();
         let text = plan(&swarm, 7);
-        let beside: Vec<&str> = text.lines().filter(|line| line.contains("  (while fault ")).collect();
+        let beside: Vec<&str> = text.lines().filter(|line| line.contains("  (during fault ")).collect();
         assert!(beside.len() == 3 && beside.iter().all(|line| line.contains("  kill-")), "{text}");
     }
 
     #[test]
-    fn a_plan_names_each_condition_and_what_fires_when_it_becomes_true() {
+    fn plan_lists_conditions_and_their_faults() {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
         let text = plan(&scenario, 7);
         let (_, of_condition) = text.split_once("when orders_awaiting_payment >= ").unwrap();
@@ -175,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_says_which_fault_its_guards_will_not_let_fire() {
+    fn plan_marks_faults_that_a_guard_forbids() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         assert!(!plan(&scenario, 7).contains("quorum_margin"));
         scenario.guards.quorum_margin = Some(0);

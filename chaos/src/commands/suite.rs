@@ -1,7 +1,8 @@
-//! Scenario after scenario, seed after seed: what a release is held to.
+//! The `suite` command: runs built-in scenarios with several seeds each, as the gate for a release.
 //!
-//! Runs go side by side where their scenarios leave room for that ([`Scenario::alone`]). Each has its own folder, undo journal,
-//! watchdog, ports, disks and namespaces, and looks for leftovers of its own alone; what two of them share is the machine's time.
+//! Runs are concurrent unless their scenario needs the whole machine ([`Scenario::alone`]). Each
+//! has its own folder, undo journal, watchdog, ports, disks and namespaces, and scans only for its
+//! own leftovers. They share nothing but the machine's capacity.
 
 use std::ops::Range;
 use std::thread;
@@ -24,12 +25,12 @@ use crate::scenario::{BUILT_IN, Scenario};
 
 pub struct Options {
     pub binaries: Binaries,
-    /// So many for each scenario, from the first on.
+    /// Number of seeds for each scenario, starting at `first_seed`.
     pub seeds: u64,
     pub first_seed: u64,
-    /// Empty: all that are built in.
+    /// Empty for all built-in scenarios.
     pub scenarios: Vec<String>,
-    /// Runs at once.
+    /// Concurrent runs.
     pub jobs: u16,
 }
 
@@ -39,8 +40,8 @@ impl Options {
     }
 }
 
-/// One for two cores: three nodes and the tool take two thirds of them. (Two drills at once on two cores broke V14 in one of six runs
-/// of `power-cut`, and one at a time in none of nine.)
+/// One job for every two cores. Three nodes and the tool use two thirds of two cores, so a second
+/// drill on them can make V14 fail.
 #[must_use]
 pub fn jobs_here() -> u16 {
     let cores = thread::available_parallelism().map_or(1, usize::from);
@@ -54,7 +55,7 @@ struct Planned<'a> {
     seed: u64,
 }
 
-/// What came of it.
+/// The result of one run.
 struct Done {
     what: String,
     exit: Exit,
@@ -62,7 +63,8 @@ struct Done {
     objectives: Option<Objectives>,
 }
 
-/// Prints a line for each run; `Held` only if every one held. What this machine cannot run is *inconclusive*, and said.
+/// Prints a line for each run, and returns `Held` only if all passed. A scenario that this machine
+/// cannot run is reported as inconclusive.
 ///
 /// # Errors
 /// A scenario is not built in.
@@ -76,7 +78,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
 /// A scenario is not built in.
 pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for name in &options.scenarios {
-        ensure!(BUILT_IN.iter().any(|(built_in, _)| built_in == name), "no scenario {name} is built in");
+        ensure!(
+            BUILT_IN.iter().any(|(built_in, _)| built_in == name),
+            "{name} is not a built-in scenario; `stampede-chaos doctor` lists them"
+        );
     }
     let is_wanted = |name: &str| options.scenarios.is_empty() || options.scenarios.iter().any(|wanted| wanted == name);
     let start = Instant::now();
@@ -86,7 +91,7 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
         match doctor::missing(&scenario, &options.binaries.node) {
             None => can_run.push((scenario, text)),
             Some(missing) => {
-                say!("{name:<26} cannot run here: no {missing}");
+                say!("{name:<26} cannot run here: this machine lacks {missing}");
                 not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive, objectives: None });
             }
         }
@@ -129,15 +134,15 @@ fn passed(judgement: &Judgement) -> String {
     }
 }
 
-/// Of runs that did not hold. A broken invariant outranks all else, and what is left behind the rest.
+/// The most severe exit code: a violation, then leftovers, then the lowest code.
 fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
     exits.min_by_key(|exit| (*exit != Exit::Violated, *exit != Exit::Residue, *exit as u8)).unwrap_or(Exit::Held)
 }
 
-/// So many at once, begun in their order; none is begun after one that was interrupted.
+/// Runs `jobs` at a time, starting them in order. A worker stops after an interrupted run.
 fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
     let (waiting, done) = (Mutex::new(runs.into_iter()), Mutex::new(Vec::new()));
-    // The lock is let go before the run begins.
+    // The lock is released before the run starts.
     let next = || waiting.lock().next();
     let work = || {
         while let Some(run) = next() {
@@ -149,7 +154,7 @@ fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + 
             }
         }
     };
-    // It joins them, and a panic of one is a panic here.
+    // The scope joins the threads and propagates their panics.
     thread::scope(|scope| (0..jobs).for_each(|_| drop(scope.spawn(work))));
     done.into_inner()
 }
@@ -164,7 +169,7 @@ fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &In
     let objectives = result.as_ref().ok().and_then(|(_, judgement)| judgement.verdict.as_ref()?.objectives);
     let (exit, told) = match result {
         Ok((folder, judgement)) if judgement.exit == Exit::Held => {
-            // Dozens of runs: what the nodes stored would fill the disk.
+            // The nodes' data from dozens of runs would fill the disk.
             let kept = remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
             (judgement.exit, format!("{}{kept}", passed(&judgement)))
         }
@@ -185,12 +190,12 @@ mod tests {
 
     use super::*;
 
-    /// Beside the buyers' time: to start nodes, ask, drain, scan and judge. (Over a whole suite it was less than four seconds a run.)
+    /// A generous allowance for each run to start nodes, resolve unknowns, drain, scan and check.
     const BESIDE_BUYERS: Duration = Duration::from_secs(7);
 
-    /// Two cores have one at a time.
+    /// Two cores run one drill at a time.
     #[test]
-    fn every_scenario_with_three_seeds_takes_ninety_minutes_on_two_cores() {
+    fn full_suite_fits_ninety_minutes_on_two_cores() {
         let lengths = BUILT_IN.map(|(_, text)| {
             let scenario = Scenario::parse(text).unwrap();
             scenario.traffic_length() + scenario.stay_max() + BESIDE_BUYERS
@@ -200,14 +205,14 @@ mod tests {
     }
 
     #[test]
-    fn a_sitting_goes_on_where_the_last_one_ended() {
+    fn first_seed_splits_a_range_of_seeds() {
         let binaries = Binaries::sound("stampede".into(), "stampede-chaos".into());
         let sitting = |first_seed| Options { binaries: binaries.clone(), seeds: 25, first_seed, scenarios: vec![], jobs: 1 };
         assert!((1..=50).eq([1, 26].into_iter().flat_map(|first_seed| sitting(first_seed).seeds())));
     }
 
     #[test]
-    fn what_a_run_left_behind_is_hidden_by_a_broken_invariant_alone() {
+    fn only_a_violation_outranks_leftovers() {
         assert_eq!(worst([Exit::Inconclusive, Exit::Residue, Exit::ToolFailed].into_iter()), Exit::Residue);
         assert_eq!(worst([Exit::Residue, Exit::Violated].into_iter()), Exit::Violated);
     }
@@ -217,11 +222,11 @@ mod tests {
     }
 
     #[test]
-    fn so_many_run_at_once_and_no_more() {
+    fn jobs_limits_concurrency() {
         let (at_work, most, meet) = (AtomicUsize::new(0), AtomicUsize::new(0), Barrier::new(3));
         let done = side_by_side((0..9).collect(), 3, |number| {
             most.fetch_max(at_work.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
-            // Nobody goes on before three are here.
+            // Each run waits until three are in progress.
             meet.wait();
             at_work.fetch_sub(1, Ordering::SeqCst);
             done(number, Exit::Held)
@@ -233,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interrupt_keeps_what_waits_from_beginning() {
+    fn interrupt_skips_the_remaining_runs() {
         let ended = side_by_side((0..9).collect(), 1, |number| {
             done(number, if number == 2 { Exit::Interrupted } else { Exit::Violated })
         });
@@ -241,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn what_takes_the_whole_machine_says_so() {
+    fn only_heavy_scenarios_run_alone() {
         let alone = |name: &str| Scenario::load(name).unwrap().0.alone;
         assert!(alone("casn2024-leader-kill") && alone("overload-3x"));
         assert!(!alone("power-cut") && !alone("isolate-leader-one-way") && !alone("lost-disk"));

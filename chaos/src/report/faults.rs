@@ -1,23 +1,23 @@
-//! The faults in tables: how long each kind was felt, and each fault by itself.
+//! Fault tables of the report: the impact of each kind of fault, and of each single fault.
 
 use maud::{Markup, html};
 
 use crate::checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
 use crate::util::stats::{Spread, duration, moment};
 
-/// Shown before and after a fault by whoever follows its link, milliseconds.
+/// Time shown before and after a fault when its link zooms to it.
 const MARGIN_MS: f64 = 2_000.0;
 
 pub(super) fn faults(faults: &[FaultTimes]) -> Markup {
     html! {
         @if faults.is_empty() {
-            p { "The scenario has none." }
+            p { "The scenario has no faults." }
         } @else {
             (kinds(&by_kind(faults)))
             p class="hint" {
-                "Each as p50 / p95 / max since the fault had hit its targets. Detected: the first call that was not answered, or the first "
-                "sign of a new leader. Writes: the first that was sent after the fault and acknowledged by a healthy majority. "
-                "Recovered: a second of writes as quick as V14 demands. What did not happen before the next fault is left out."
+                "Times are p50 / p95 / max, from when the fault hit its targets. Detected: the first call without a definite response, or the first "
+                "sign of a new leader. Writes: the first write that was sent after the fault and acknowledged by a healthy majority. "
+                "Recovered: the first second in which writes are as fast as V14 requires. Anything that did not happen before the next fault is omitted."
             }
             (each(faults))
         }
@@ -28,7 +28,7 @@ fn kinds(kinds: &[KindTimes]) -> Markup {
     html! {
         div class="wide" {
             table {
-                tr { th { "kind" } th { "landed" } th { "detected" } th { "new leader" } th { "writes" } th { "recovered" } }
+                tr { th { "kind" } th { "took effect" } th { "detected" } th { "new leader" } th { "writes" } th { "recovered" } }
                 @for kind in kinds {
                     tr {
                         td.n { (kind.kind) }
@@ -73,7 +73,7 @@ fn one(fault: &FaultTimes) -> Markup {
                 None => { td colspan="7" { span.unsure { "found no target" } } }
             }
             @if fault.injected_ms.is_some() && fault.effective_ms.is_none() {
-                td colspan="6" { span.unsure { "did not land" } }
+                td colspan="6" { span.unsure { "did not take effect" } }
             } @else if fault.injected_ms.is_some() {
                 @let times = [since(fault.effective_ms), fault.detected_after_ms, fault.new_leader_after_ms,
                     fault.writes_after_ms, fault.recovered_after_ms, since(fault.healed_ms)];
@@ -83,11 +83,11 @@ fn one(fault: &FaultTimes) -> Markup {
     }
 }
 
-/// To the plots, zoomed to the fault where a script runs.
+/// Links to the plots. With JavaScript enabled, the link also zooms to the fault.
 fn link(fault: &FaultTimes) -> Markup {
     let Some(injected) = fault.injected_ms else { return html! { (fault.fault) } };
-    let felt = fault.recovered_after_ms.map(|after| injected + after);
-    let last = [fault.healed_ms, felt].into_iter().flatten().fold(injected, f64::max);
+    let recovered = fault.recovered_after_ms.map(|after| injected + after);
+    let last = [fault.healed_ms, recovered].into_iter().flatten().fold(injected, f64::max);
     html! {
         a href="#over-time" data-from-ms=(injected - MARGIN_MS) data-to-ms=(last + MARGIN_MS) title="show in the plots" { (fault.fault) }
     }

@@ -1,4 +1,4 @@
-//! What the judge found: the invariants, what broke them, and the failures of September 2024.
+//! Findings in the report: the invariants, their violations, and the failures of September 2024.
 
 use maud::{Markup, html};
 
@@ -47,12 +47,12 @@ fn state(finding: &Finding) -> Markup {
     html! { span class=(class) { (word) } }
 }
 
-/// Each with links to the calls and log entries that prove it.
+/// Lists each violation with links to the calls and log entries that prove it.
 pub(super) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
     html! {
         @for finding in findings.iter().filter(|finding| finding.violations > 0) {
             h3 id=(anchor(finding)) { (finding.id) " " (finding.name) }
-            p { (finding.violations) " violations" @if finding.violations > finding.shown.len() as u64 { ", the first " (finding.shown.len()) } }
+            p { (finding.violations) " violations" @if finding.violations > finding.shown.len() as u64 { ", showing the first " (finding.shown.len()) } }
             ol class="violations" {
                 @for (nth, shown) in (1_usize..).zip(&finding.shown) { (violation(finding, nth, shown, proof)) }
             }
@@ -80,7 +80,7 @@ pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
     html! {
         div class="wide" {
             table {
-                tr { th { "failure" } th { "what must hold" } th { "shown by" } th { "checked" } th { "happened" } }
+                tr { th { "failure" } th { "what must hold" } th { "checked by" } th { "checked" } th { "result" } }
                 @for failure in failures {
                     tr {
                         td { (failure.name) }

@@ -1,4 +1,5 @@
-//! `junit.xml`: a case for each invariant and for each failure of September 2024, so that any CI shows which one broke.
+//! `junit.xml`: one test case for each invariant and each failure of September 2024, for CI
+//! systems.
 
 use std::io;
 
@@ -8,7 +9,7 @@ use crate::checks::Finding;
 use crate::checks::verdict::Verdict;
 
 /// # Errors
-/// The text cannot be made.
+/// The XML cannot be serialised.
 pub fn render(verdict: &Verdict) -> io::Result<String> {
     let mut suite = TestSuite::new(format!("{} seed {}", verdict.scenario, verdict.seed));
     suite.add_test_cases(verdict.findings().iter().map(case));

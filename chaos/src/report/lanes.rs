@@ -1,4 +1,4 @@
-//! Lanes above the plots: the phases of the run, one lane for each kind of fault, and one for each node.
+//! Timeline lanes above the plots: the run's phases, each kind of fault, and each node.
 
 use maud::{Markup, html};
 
@@ -9,7 +9,7 @@ use crate::checks::liveness::fault_times::FaultTimes;
 use crate::history::{FaultStage, NodeRole, Phase};
 use crate::util::stats::{duration, float, moment, ms};
 
-/// A stretch of time on a lane, milliseconds since the start of the run.
+/// An interval on a lane, in milliseconds since the start of the run.
 struct Bar {
     from_ms: f64,
     to_ms: f64,
@@ -40,10 +40,10 @@ pub(super) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) 
         div class="keys" {
             span class="swatch landing" { "injected → effective" }
             span class="swatch hurt" { "effective → healed" }
-            span class="swatch felt" { "until writes are quick again" }
-            span class="swatch missed" { "did not land" }
-            span class="swatch led" { "leads" }
-            span class="swatch down" { "hit" }
+            span class="swatch felt" { "until latency recovered" }
+            span class="swatch missed" { "did not take effect" }
+            span class="swatch led" { "leader" }
+            span class="swatch down" { "fault target" }
         }
         (row(&html! { "phases" }, &html! {}, &phases(evidence, length)))
         @for kind in kinds {
@@ -60,7 +60,7 @@ fn lane(name: &str, bars: &[Bar], length_ms: u64) -> Markup {
     html! { div class="lane" { (row(&html! { (name) }, &html! {}, &plot::drawing(name, length_ms, &content))) } }
 }
 
-/// Written, not drawn: each name stands where its phase begins.
+/// Places each phase's name at its start, as HTML text.
 fn phases(evidence: &Evidence, length: f64) -> Markup {
     let ends = evidence.phases.iter().skip(1).map(|(at_ns, _)| ms(*at_ns)).chain([length]);
     html! {
@@ -89,10 +89,10 @@ const fn phase_name(phase: Phase) -> &'static str {
 fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {
     let Some(injected) = fault.injected_ms else { return Vec::new() };
     let nodes: Vec<String> = fault.nodes.iter().map(u16::to_string).collect();
-    let what = format!("fault {}: {} of node {} ({})", fault.fault, fault.kind, nodes.join(", "), fault.role);
+    let what = format!("fault {}: {} on node {} ({})", fault.fault, fault.kind, nodes.join(", "), fault.role);
     let healed = fault.healed_ms.unwrap_or(length);
     let Some(effective) = fault.effective_ms else {
-        let title = format!("{what}, injected at {}, did not land", moment(injected));
+        let title = format!("{what}, injected at {}, did not take effect", moment(injected));
         return vec![Bar { from_ms: injected, to_ms: healed, class: "missed", title }];
     };
     let title = format!(
@@ -106,13 +106,13 @@ fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {
         Bar { from_ms: effective, to_ms: healed, class: "hurt", title },
     ];
     if let Some(after) = fault.recovered_after_ms {
-        let title = format!("{what}: writes were quick again after {}", duration(after));
+        let title = format!("{what}: write latency recovered after {}", duration(after));
         bars.push(Bar { from_ms: injected, to_ms: injected + after, class: "felt", title });
     }
     bars
 }
 
-/// When it led, by its own word, and when it was hit.
+/// The intervals in which the node reported itself as leader, and in which a fault targeted it.
 fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
     let mut bars: Vec<Bar> = Vec::new();
     let mut leads_in = None;
@@ -121,7 +121,7 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
         match (bars.last_mut(), leads_in == Some(sample.term) && leads) {
             (Some(bar), true) => bar.to_ms = at_ms,
             _ if leads => {
-                let title = format!("node {node} leads in term {}, seen from {}", sample.term, moment(at_ms));
+                let title = format!("node {node} is leader in term {}, first seen at {}", sample.term, moment(at_ms));
                 bars.push(Bar { from_ms: at_ms, to_ms: at_ms, class: "led", title });
             }
             _ => {}
@@ -132,13 +132,13 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
         let is_end = |stage: FaultStage, number: u32, of: u16| stage == FaultStage::Healed && number == hit.fault && of == node;
         let healed = evidence.faults.iter().find(|event| is_end(event.stage, event.fault, event.node));
         let to_ns = healed.map_or(evidence.last_ns, |event| event.at_ns);
-        let title = format!("{} of node {node} as {} in term {}", hit.kind, hit.role.name(), hit.term);
+        let title = format!("{} on node {node} ({} in term {})", hit.kind, hit.role.name(), hit.term);
         bars.push(Bar { from_ms: ms(hit.at_ns), to_ms: ms(to_ns), class: "down", title });
     }
     bars
 }
 
-/// Behind a plot: when a fault was open.
+/// Shades the background of a plot while a fault is active.
 pub(super) fn bands(faults: &[FaultTimes], length_ms: u64) -> Markup {
     html! {
         @for fault in faults.iter().filter(|fault| fault.effective_ms.is_some()) {

@@ -1,4 +1,4 @@
-//! The verdict in the forms that people and machines read: one page, and JUnit.
+//! Reports of a verdict: an HTML page and a JUnit file.
 
 mod faults;
 mod findings;

@@ -1,4 +1,5 @@
-//! What callers saw over time, cut into slices: the plots of the page. Lanes of faults and nodes stand above them (`lanes`).
+//! Time-series plots of what clients observed, in time slices. `lanes` draws the timeline above
+//! them.
 
 use maud::{Markup, html};
 
@@ -13,27 +14,27 @@ use crate::history::Purpose;
 use crate::util::stats::MS;
 use crate::util::stats::{float, ms, percent, percentile};
 
-/// Widths of a slice, milliseconds; the first of which a run needs no more than [`SLICES_MAX`] is taken.
+/// Candidate slice widths. A run uses the first that gives at most [`SLICES_MAX`] slices.
 const SLICE_WIDTHS_MS: [u64; 7] = [200, 400, 1_000, 2_000, 4_000, 10_000, 20_000];
-/// Of the whole run: more would be noise on a screen.
+/// Slices over the whole run. More would be noise on a screen.
 const SLICES_MAX: u64 = 240;
 /// Fine slices in a coarse one.
 const FINER: u64 = 4;
-/// Coarse slices in the window below which the fine ones are shown.
+/// The fine slices appear when the view spans at most this many coarse ones.
 const FINE_BELOW_SLICES: u64 = 30;
 
-/// What ended within one slice.
+/// Statistics of the calls that ended within one slice.
 #[derive(Debug, Default, Clone)]
 struct Slice {
     acknowledged: u64,
-    /// Of calls that were no retries.
+    /// First attempts.
     ended: u64,
-    /// Of these.
+    /// First attempts that got a definite response.
     answered: u64,
     refused: u64,
     not_done: u64,
     unknown: u64,
-    /// Of acknowledged writes.
+    /// Latency of acknowledged writes.
     p50_ms: Option<f64>,
     p99_ms: Option<f64>,
 }
@@ -43,7 +44,7 @@ struct Slices {
     slices: Vec<Slice>,
 }
 
-/// What one line of a plot shows of a slice; of a width in milliseconds, for a rate.
+/// One line of a plot. `of` computes its value from a slice and the slice's width in milliseconds.
 struct Curve {
     name: &'static str,
     /// Class of its colour.
@@ -67,7 +68,7 @@ const PLOTS: [Plot; 5] = [
     },
     Plot {
         title: "Latency",
-        unit: "ms, of writes",
+        unit: "ms, writes",
         scale: Scale::Logarithmic,
         curves: &[
             Curve { name: "p50", colour: "first", of: |slice, _| slice.p50_ms },
@@ -78,7 +79,7 @@ const PLOTS: [Plot; 5] = [
         title: "Availability",
         unit: "% of calls",
         scale: Scale::Percent,
-        curves: &[Curve { name: "answered at once", colour: "good", of: |slice, _| percent(slice.answered, slice.ended) }],
+        curves: &[Curve { name: "answered first try", colour: "good", of: |slice, _| percent(slice.answered, slice.ended) }],
     },
     Plot {
         title: "Errors",
@@ -91,7 +92,7 @@ const PLOTS: [Plot; 5] = [
     },
     Plot {
         title: "Unknown",
-        unit: "calls/s given up",
+        unit: "abandoned calls/s",
         scale: Scale::Linear,
         curves: &[Curve { name: "unknown", colour: "bad", of: |slice, width_ms| rate(slice.unknown, width_ms) }],
     },
@@ -159,7 +160,7 @@ pub(super) fn over_time(evidence: &Evidence, writes: &[Acknowledged], faults: &[
     let (coarse, fine) = (of(width_ms), of(width_ms / FINER));
     html! {
         p class="hint" {
-            "Drag over a stretch of time to zoom in, double-click to see the whole run again. Seconds since the start of the run."
+            "Drag over a time range to zoom in; double-click to see the whole run. Times are in seconds since the start of the run."
             button type="button" class="reset" hidden { "Whole run" }
         }
         div class="stack" data-length-ms=(length_ms) data-fine-below-ms=(width_ms * FINE_BELOW_SLICES) {
@@ -172,7 +173,7 @@ pub(super) fn over_time(evidence: &Evidence, writes: &[Acknowledged], faults: &[
     }
 }
 
-/// What is said of a drawing, its y axis, and the drawing.
+/// Lays out a caption, a y axis and a drawing.
 pub(super) fn row(caption: &Markup, scale: &Markup, drawing: &Markup) -> Markup {
     html! { div class="row" { div class="caption" { (caption) } div class="scales" { (scale) } div class="drawing" { (drawing) } } }
 }

@@ -1,11 +1,12 @@
-// Zoom. Every drawing shows the same stretch of time, milliseconds since the start of the run: the x part of its view box. Nothing is
-// drawn here but the labels of the time axis; without this script the page shows the whole run.
+// Zoom for the plots. All drawings show the same time range, which is the x part of their view box,
+// in milliseconds since the start of the run. This script draws only the labels of the time axis.
+// Without it the page shows the whole run.
 "use strict";
 (() => {
   const SPAN_MIN_MS = 100;
   const DRAG_MIN_PX = 5;
   const TICK_PX = 90;
-  // Behind it there is no room for the label of a tick.
+  // A label beyond this point would not fit.
   const LAST_TICK = 0.97;
 
   const stack = document.querySelector(".stack");
@@ -60,7 +61,7 @@
     return `${(ms / 1000).toFixed(clamp(Math.ceil(3 - Math.log10(precisionMs)), 0, 3))} s`;
   }
 
-  // All drawings stand below each other: the axis has their left and right edge.
+  // The drawings are stacked, so they share the left and right edges of the axis.
   function timeAt(event) {
     const box = axis.getBoundingClientRect();
     return shown.from + clamp((event.clientX - box.left) / box.width, 0, 1) * (shown.to - shown.from);

@@ -1,6 +1,7 @@
-//! `report.html`: one file, no network. The verdict first, then what broke, the run over time, and what proves it all.
+//! `report.html`: a self-contained page with the verdict, violations, plots and evidence.
 //!
-//! It is whole without its script, which only zooms. Whatever comes from the run goes through [`html!`], which escapes it.
+//! The page is complete without its script, which only zooms. All data from the run passes through
+//! [`html!`], which escapes it.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -56,10 +57,10 @@ fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Pointed, verdict
             (findings::invariants(&verdict.invariants))
             h2 { "The failures of September 2024" }
             (findings::failures_2024(&verdict.failures_2024))
-            h2 { "The run" }
+            h2 { "Run details" }
             (summary::facts(evidence, verdict))
             @if is_violated {
-                h2 { "What proves it" }
+                h2 { "Evidence" }
                 (proof.render())
             }
         }

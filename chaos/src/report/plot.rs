@@ -1,24 +1,24 @@
-//! Figures over time as SVG that is whole without a script.
+//! SVG time-series plots that need no script.
 //!
-//! Every drawing is stretched over the same stretch of time: x counts milliseconds since the start of the run, y is 0 at the top
-//! and [`HEIGHT`] at the bottom. `page.js` zooms by moving the view box of all of them at once; what is written stands beside the
-//! drawings, in HTML, so that no text is stretched with them.
+//! All drawings cover the same time range: x is milliseconds since the start of the run, and y runs
+//! from 0 at the top to [`HEIGHT`] at the bottom. `page.js` zooms by moving all their view boxes at
+//! once. Labels are HTML outside the drawings, so that zooming does not stretch text.
 
 use maud::{Markup, html};
 
 use crate::util::stats::{float, tenths};
 
-/// Of every drawing, in its own units.
+/// Height of every drawing, in SVG units.
 pub(super) const HEIGHT: f64 = 1_000.0;
 /// Labels of the time axis without a script.
 const TICKS_MAX: u64 = 8;
 
-/// How values stand on the y axis.
+/// Scale of the y axis.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Scale {
     /// From 0.
     Linear,
-    /// Decades: an outage of seconds beside answers within milliseconds.
+    /// Powers of ten, so that an outage of seconds fits next to latencies of milliseconds.
     Logarithmic,
     /// From 0 to 100.
     Percent,
@@ -81,7 +81,7 @@ impl Axis {
     }
 }
 
-/// One digit, or 15, with zeros behind it.
+/// Rounds up to 1, 1.5, 2, 3, 4, 5, 6 or 8 times a power of ten.
 fn round_up(value: f64) -> f64 {
     if value <= 1.0 {
         return 1.0;
@@ -91,7 +91,7 @@ fn round_up(value: f64) -> f64 {
     steps.into_iter().find(|step| *step >= value).unwrap_or(value)
 }
 
-/// The drawing of some lines with its y axis, as the same `detail` of two elements.
+/// Returns the y-axis labels and the lines, both with the class of their `detail`.
 pub(super) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
     let axis = Axis::over(scale, &curves.lines);
     let labels = html! {
@@ -150,7 +150,7 @@ pub(super) fn drawing(what: &str, length_ms: u64, content: &Markup) -> Markup {
     }
 }
 
-/// Seconds since the start of the run. The script makes others as the zoom changes.
+/// The time axis in seconds. The script replaces the labels when it zooms.
 pub(super) fn time_axis(length_ms: u64) -> Markup {
     let steps_s = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_800, 3_600];
     let step_s = steps_s.into_iter().find(|step_s| length_ms / (step_s * 1_000) < TICKS_MAX).unwrap_or(7_200);
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slice_without_a_measurement_leaves_a_gap() {
+    fn missing_measurement_leaves_a_gap() {
         let points = [Some(0.0), Some(10.0), None, Some(5.0)];
         let axis = Axis::over(Scale::Linear, &[line(&points)]);
         assert_eq!(path(&points, 100, &axis), "M50 1000.0h0L150 0.0M350 500.0h0");
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn an_axis_without_a_value_still_has_a_height() {
+    fn empty_axis_has_a_height() {
         for scale in [Scale::Linear, Scale::Logarithmic, Scale::Percent] {
             let axis = Axis::over(scale, &[line(&[None])]);
             assert!(axis.top > axis.bottom && axis.y(0.0).is_finite(), "{scale:?}");
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_top_of_an_axis_is_a_round_number_above_all_values() {
+    fn axis_top_is_rounded_up() {
         assert_eq!([0.0, 1.5, 2.0, 47.0, 801.0].map(round_up), [1.0, 1.5, 2.0, 50.0, 1_000.0]);
     }
 }

@@ -1,4 +1,5 @@
-//! The calls and log entries that violations point at, each with an anchor: the page proves what it says by itself.
+//! Evidence section of the report: the calls and log entries that violations cite, each with an
+//! anchor.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,14 +12,14 @@ use crate::model::Entry;
 use crate::model::describe;
 use crate::util::stats::{moment, ms, wall_time};
 
-/// Commands of an entry that are shown beside those that calls point at.
+/// Commands shown for each entry, in addition to the cited ones.
 const COMMANDS_SHOWN: usize = 10;
 
 pub(super) struct Proof<'a> {
     ops: &'a BTreeMap<u64, Op>,
-    /// By log index; with the offsets that the calls stand at.
+    /// Entries by log index, with the offsets of the cited calls.
     entries: BTreeMap<u64, (&'a Entry, BTreeSet<usize>)>,
-    /// Violations that point at a call: their anchors.
+    /// The anchors and labels of the violations that cite each call.
     pointed_at_by: BTreeMap<u64, Vec<(String, String)>>,
 }
 
@@ -66,10 +67,10 @@ impl<'a> Proof<'a> {
         html! {
             @if !self.ops.is_empty() {
                 h3 { "Calls" }
-                @if missing > 0 { p class="hint" { (missing) " more calls that violations point at are not shown." } }
+                @if missing > 0 { p class="hint" { (missing) " more calls that violations cite are not shown." } }
                 div class="wide" {
                     table {
-                        tr { th { "call" } th { "what" } th { "sent" } th { "ended" } th { "outcome" } th { "proves" } }
+                        tr { th { "call" } th { "request" } th { "sent" } th { "ended" } th { "outcome" } th { "proves" } }
                         @for (id, op) in self.ops { (self.op(*id, op)) }
                     }
                 }
@@ -117,7 +118,7 @@ fn log_entry(index: u64, entry: &Entry, offsets: &BTreeSet<usize>) -> Markup {
             td.n { (entry.term) }
             td { (wall_time(u64::try_from(entry.proposed_at_ms).unwrap_or(0))) }
             td {
-                @if entry.commands.is_empty() { "none: the term began, or the members changed" }
+                @if entry.commands.is_empty() { "none (start of a term, or a membership change)" }
                 @for (at, command) in shown() {
                     div class=[offsets.contains(&at).then_some("pointed-at")] { (index) "." (at) " " (describe::command(command)) }
                 }

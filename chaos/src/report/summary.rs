@@ -1,4 +1,5 @@
-//! The first screen: the verdict, the figures that a drill is run for, and what repeats it.
+//! Summary sections of the report: the verdict banner, the headline statistics, and the run's
+//! details.
 
 use maud::{Markup, html};
 
@@ -7,7 +8,7 @@ use crate::checks::{Evidence, Finding};
 use crate::util::stats::{duration, float, grouped, wall_time};
 
 pub(super) fn banner(verdict: &Verdict) -> Markup {
-    // Red is kept for safety: a missed objective has the colour of an open question.
+    // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
     let class = if verdict.only_objectives_failed().is_some() { Ruling::Inconclusive } else { verdict.verdict }.word();
     html! {
         header class=(class) {
@@ -33,10 +34,10 @@ fn reason(verdict: &Verdict) -> String {
             let checked = verdict.invariants.iter().map(|finding| finding.checked).sum();
             format!("{} invariants held over {} checks.", verdict.invariants.len(), grouped(checked))
         }
-        Ruling::Violated => format!("Broken: {}.", names(|finding| finding.violations > 0).join(", ")),
+        Ruling::Violated => format!("Violated: {}.", names(|finding| finding.violations > 0).join(", ")),
         Ruling::Inconclusive => {
             let unsure = names(|finding| !finding.inconclusive.is_empty());
-            format!("Nothing can be concluded: {} could not be sure.", unsure.join(", "))
+            format!("These checks were inconclusive: {}.", unsure.join(", "))
         }
     }
 }
@@ -51,25 +52,25 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
     )];
     if let Some(latency) = verdict.latency_ms {
         tiles.push((
-            "p99 of writes",
+            "write latency, p99",
             duration(latency.p99),
             format!("p50 {}, max {}", duration(latency.p50), duration(latency.max)),
         ));
     }
     if let Some(availability) = verdict.availability {
         let without = format!("{} of {} s without a write", availability.seconds_without_write, availability.seconds);
-        tiles.push(("answered at once", format!("{} %", availability.answered_percent), without));
+        tiles.push(("answered first try", format!("{} %", availability.answered_percent), without));
     }
     tiles.push((
-        "unknown",
+        "unknown outcomes",
         grouped(verdict.calls.unknown),
-        format!("of {} calls, when given up", grouped(verdict.calls.total)),
+        format!("of {} calls, when the client gave up", grouped(verdict.calls.total)),
     ));
     let kinds: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    tiles.push(("faults landed", format!("{landed} of {planned}"), kinds.join(", ")));
+    tiles.push(("effective faults", format!("{landed} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let of = format!("longest of {count} leader kills, median {}", duration(median));
-        tiles.push(("pause of writes", duration(max), of));
+        tiles.push(("write pause", duration(max), of));
     }
     html! {
         dl class="tiles" { @for (name, value, more) in tiles { div { dt { (name) } dd { (value) } dd class="more" { (more) } } } }
@@ -86,10 +87,10 @@ pub(super) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
             @if let Some(sizing) = verdict.sizing { dt { "load" } dd { (sizing) } }
             dt { "started" } dd { (wall_time(evidence.facts.started_at_ms)) }
             @if let Some(run_s) = verdict.run_s { dt { "duration" } dd { (run_s) " s" } }
-            dt { "judged in" } dd { (duration(float(verdict.judged_in_ms))) }
+            dt { "checked in" } dd { (duration(float(verdict.judged_in_ms))) }
             @for (program, version) in &verdict.versions { dt { (program) } dd { (version) } }
             @for problem in &evidence.facts.problems { dt { "problem" } dd { (problem) } }
-            @if !verdict.command.is_empty() { dt { "again" } dd { code { (verdict.command) } } }
+            @if !verdict.command.is_empty() { dt { "to repeat" } dd { code { (verdict.command) } } }
         }
     }
 }

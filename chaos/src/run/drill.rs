@@ -1,4 +1,4 @@
-//! One drill from its first process to its verdict: runs, then judges, and either can be interrupted.
+//! One drill from start to verdict: the run, then the checker. Both can be interrupted.
 
 use std::io;
 
@@ -18,22 +18,24 @@ pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFol
     drill_failing_on(FailOn::Any, options, interrupt)
 }
 
+/// Runs and checks a drill, with the exit code that `fail_on` selects.
+///
 /// # Errors
-/// The tool or its surroundings failed: it says nothing of the system.
+/// The tool or its environment failed, which says nothing about the system.
 pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
     let (folder, ended) = run::run(options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
-    let judged = interrupt.unless(move || outcome::judge(&of_run, &ended)).context("judging the run")?;
+    let judged = interrupt.unless(move || outcome::judge(&of_run, &ended)).context("checking the run")?;
     let judgement = match judged {
         Some(judgement) => judgement?.failing_on(fail_on, &left),
         None if left.is_empty() => outcome::judge(&folder, &Ended::Interrupted)?,
         None => outcome::judge(&folder, &Ended::LeftBehind(left))?,
     };
     match RunFacts::note_exit(&folder, judgement.exit as u8) {
-        // It was stopped before it began.
+        // The run was stopped before it wrote `run.json`.
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        noted => noted.context("noting the exit in run.json")?,
+        noted => noted.context("recording the exit code in run.json")?,
     }
     Ok((folder, judgement))
 }

@@ -1,7 +1,7 @@
-//! Tries the disk under the run's folder the whole time, beside the nodes: their data is on it, or on files of it.
+//! Fsync probe of the disk under the run's folder, which also holds the nodes' data or disk images.
 //!
-//! A machine whose disk stands still for half a second makes any system late. Without this a verdict of V14 would say as much of the
-//! neighbours as of the system.
+//! A disk that stalls for half a second makes any system late. The probe runs throughout the drill,
+//! so that V14 does not blame the system for a noisy neighbour.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -15,7 +15,7 @@ use tokio::time::MissedTickBehavior;
 use crate::history::{MachineSync, Record, Recorder};
 use crate::limits;
 
-/// Ends by an error alone: the disk is broken, or the history is closed.
+/// Returns only on an error: the disk failed, or the history is closed.
 pub(super) async fn watch(folder: &Path, recorder: &Recorder) -> anyhow::Error {
     match watch_until_it_fails(folder, recorder).await {
         Err(error) => error,
@@ -24,7 +24,7 @@ pub(super) async fn watch(folder: &Path, recorder: &Recorder) -> anyhow::Error {
 }
 
 async fn watch_until_it_fails(folder: &Path, recorder: &Recorder) -> anyhow::Result<Infallible> {
-    // Nobody else's, and gone with the run.
+    // The file is private, and disappears with the run.
     let file = Arc::new(tempfile::tempfile_in(folder)?);
     let mut ticks = tokio::time::interval(limits::MACHINE_SYNC_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

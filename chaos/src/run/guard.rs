@@ -1,6 +1,6 @@
-//! Stops a run that takes too long or too much disk, that nobody can see any more, or in which too much money hangs.
+//! Guards that stop a run: wall time, disk use, loss of contact, and money at risk.
 //!
-//! What a fault may take away is asked before it fires (`guards.quorum_margin`, [`crate::faults`]).
+//! `guards.quorum_margin` is checked before each fault instead, in [`crate::faults`].
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::{Guards, MoneyAtRisk};
 
-/// Returns the reason when a guard trips; never otherwise.
+/// Waits until a guard trips, and returns the reason.
 pub(super) async fn trip(guards: &Guards, folder: &Path, cluster: &Cluster) -> String {
     tokio::select! {
         reason = watch_surroundings(guards, folder) => reason,
@@ -30,7 +30,7 @@ async fn watch_surroundings(guards: &Guards, folder: &Path) -> String {
         }
         let bytes = bytes_below(folder);
         if bytes > guards.disk.bytes() {
-            return format!("guards.disk: the run's folder has {} MiB, {} allowed", bytes >> 20, guards.disk);
+            return format!("guards.disk: the run's folder uses {} MiB, and the limit is {}", bytes >> 20, guards.disk);
         }
     }
 }
@@ -47,8 +47,8 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
         let statuses = cluster.statuses().await;
         let now = Instant::now();
         let silent = silence.as_mut().and_then(|silence| silence.look(!statuses.is_empty(), are_told_to_end, now));
-        let hangs = money.as_mut().and_then(|money| money.look(at_risk_idr(&statuses), now));
-        if let Some(reason) = silent.or(hangs) {
+        let at_risk = money.as_mut().and_then(|money| money.look(at_risk_idr(&statuses), now));
+        if let Some(reason) = silent.or(at_risk) {
             return reason;
         }
     }
@@ -57,21 +57,22 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
 /// `guards.no_contact`
 struct Silence {
     allowed: Duration,
-    /// When somebody answered, or nobody could. `None`: the nodes are not up yet.
+    /// The last time that a node responded, or that none was expected to. `None` until the nodes
+    /// are up.
     last: Option<Instant>,
 }
 
 impl Silence {
-    /// `are_told_to_end`: all of them, by a fault or at the end of the run.
-    fn look(&mut self, somebody_answers: bool, are_told_to_end: bool, now: Instant) -> Option<String> {
-        let is_silent = self.last.is_some() && !somebody_answers && !are_told_to_end;
+    /// `are_told_to_end`: every node is expected to exit, because of a fault or the end of the run.
+    fn look(&mut self, any_responds: bool, are_told_to_end: bool, now: Instant) -> Option<String> {
+        let is_silent = self.last.is_some() && !any_responds && !are_told_to_end;
         if !is_silent {
-            self.last = if somebody_answers { Some(now) } else { self.last.map(|_| now) };
+            self.last = if any_responds { Some(now) } else { self.last.map(|_| now) };
             return None;
         }
         let silent = now.duration_since(self.last?);
         let allowed = humantime::format_duration(self.allowed);
-        (silent > self.allowed).then(|| format!("guards.no_contact: no node has answered for more than {allowed}"))
+        (silent > self.allowed).then(|| format!("guards.no_contact: no node has responded for more than {allowed}"))
     }
 }
 
@@ -82,7 +83,7 @@ struct Money {
 }
 
 impl Money {
-    /// `at_risk_idr`: `None` if no node says so. It is then not known to be less.
+    /// `at_risk_idr` is `None` if no node reports it, which does not reset the timer.
     fn look(&mut self, at_risk_idr: Option<u64>, now: Instant) -> Option<String> {
         let (at_risk, above, lasts) = (at_risk_idr?, self.allowed.above_idr, self.allowed.lasts);
         if at_risk <= above {
@@ -92,18 +93,19 @@ impl Money {
         let since = *self.above_since.get_or_insert(now);
         (now.duration_since(since) >= lasts.get()).then(|| {
             format!(
-                "guards.money_at_risk: {at_risk} IDR were received and neither issued for nor paid back, more than {above} IDR for {lasts}"
+                "guards.money_at_risk: {at_risk} IDR received but neither issued nor refunded; above the limit of {above} IDR for {lasts}"
             )
         })
     }
 }
 
-/// As the node says that has applied most. Not its `refund_due_idr`: money that is in no sum at all hangs too.
+/// Money that was received but not settled, according to the node with the highest applied index.
+/// This is not `refund_due_idr`, because money that is in no total is at risk too.
 pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> {
     let newest = statuses.iter().map(|(_, status)| status).max_by_key(|status| status.applied_index)?;
     let totals = newest.totals?;
     let settled_idr = totals.issued_value_idr.saturating_add(totals.held_idr).saturating_add(totals.refunded_idr);
-    // More settled than received is for the judge to find (V6).
+    // If more was settled than received, the checker reports it (V6).
     Some(totals.received_idr.saturating_sub(settled_idr).try_into().unwrap_or(0))
 }
 
@@ -114,7 +116,7 @@ mod tests {
     use crate::scenario::{Size, Span};
 
     #[tokio::test]
-    async fn a_folder_that_grows_too_large_trips_the_guard() {
+    async fn disk_and_wall_time_guards_trip() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("big"), vec![0; 2048]).unwrap();
         let disk = Size::try_from("1KiB".to_owned()).unwrap();
@@ -124,7 +126,7 @@ mod tests {
         assert!(watch_surroundings(&guards, folder.path()).await.starts_with("guards.wall_time"));
     }
 
-    /// What each look says: its second, whether somebody answers, and whether all were told to end.
+    /// Each poll is a second, whether any node responds, and whether all are expected to exit.
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
         let (mut silence, start) = (Silence { allowed: Duration::from_secs(10), last: None }, Instant::now());
         let look = |(s, answers, told): &(u64, bool, bool)| silence.look(*answers, *told, start + Duration::from_secs(*s));
@@ -132,14 +134,14 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_answer_no_more_trip_the_guard() {
+    fn unresponsive_nodes_trip_no_contact() {
         let (answers, silent) = (|s| (s, true, false), |s| (s, false, false));
         assert_eq!(silence(&[answers(0), silent(1), silent(10), silent(11)]), [false, false, false, true]);
         assert_eq!(silence(&[answers(0), silent(9), answers(10), silent(20), silent(21)]), [false, false, false, false, true]);
     }
 
     #[test]
-    fn nodes_that_are_not_up_yet_or_were_told_to_end_trip_no_guard() {
+    fn starting_or_stopped_nodes_do_not_trip_no_contact() {
         let (answers, silent, told) = (|s| (s, true, false), |s| (s, false, false), |s| (s, false, true));
         assert_eq!(silence(&[silent(0), silent(30)]), [false, false]);
         assert_eq!(silence(&[answers(0), told(5), told(60)]), [false, false, false]);
@@ -147,7 +149,7 @@ mod tests {
         assert_eq!(started_again, [false, false, false, false, false, true], "from when they should have come");
     }
 
-    /// What is at risk at each second, or that nobody says.
+    /// Each poll is a second and the reported amount at risk.
     fn money(looks: &[(u64, Option<u64>)]) -> Vec<bool> {
         let allowed = MoneyAtRisk { above_idr: 1_000, lasts: Span::from_millis(5_000) };
         let (mut money, start) = (Money { allowed, above_since: None }, Instant::now());
@@ -156,16 +158,16 @@ mod tests {
     }
 
     #[test]
-    fn money_that_stays_at_risk_trips_the_guard_and_what_is_settled_in_time_does_not() {
+    fn money_guard_trips_only_if_the_risk_persists() {
         assert_eq!(money(&[(0, Some(1_001)), (4, Some(9_000)), (5, Some(1_001))]), [false, false, true]);
         assert_eq!(money(&[(0, Some(1_000)), (60, Some(1_000))]), [false, false], "so much is allowed");
         assert_eq!(money(&[(0, Some(1_001)), (4, Some(0)), (5, Some(1_001)), (9, Some(1_001))]), [false; 4]);
-        assert_eq!(money(&[(0, Some(1_001)), (9, None), (10, Some(1_001))]), [false, false, true], "nobody said it was less");
+        assert_eq!(money(&[(0, Some(1_001)), (9, None), (10, Some(1_001))]), [false, false, true], "a missing report does not reset the timer");
         assert_eq!(money(&[(0, Some(1_001)), (9, None), (10, Some(0))]), [false; 3]);
     }
 
     #[test]
-    fn at_risk_is_what_was_received_and_went_nowhere_as_the_newest_ledger_says() {
+    fn money_at_risk_comes_from_the_newest_ledger() {
         let status = |applied_index, totals| (1, GetStatusResponse { applied_index, totals, ..GetStatusResponse::default() });
         let totals = |received_idr, refund_due_idr| {
             Some(Totals {

@@ -1,8 +1,8 @@
-//! Ctrl-C, from the moment that a drill begins: it ends a run, a judgement, and what lies between them. So do SIGTERM, by which a job
-//! is cancelled, and SIGHUP, when the terminal goes.
+//! Handling of SIGINT, SIGTERM (a cancelled job) and SIGHUP (a closed terminal) in any part of a
+//! drill.
 //!
-//! Once a process catches a signal it does so for ever, so one thread listens for as long as the process lives, and every
-//! part of a drill asks here.
+//! A signal handler cannot be uninstalled, so one thread listens for the life of the process, and
+//! every part of a drill consults it.
 
 use std::io;
 use std::thread;
@@ -29,7 +29,7 @@ impl Interrupt {
         thread::Builder::new().name("interrupt".into()).spawn(move || {
             runtime.block_on(async {
                 loop {
-                    // Each listens for as long as the runtime is there.
+                    // These streams stay open for as long as the runtime exists.
                     tokio::select! {
                         _ = interrupts.recv() => {}
                         _ = terminations.recv() => {}
@@ -42,26 +42,26 @@ impl Interrupt {
         Ok(Self(told))
     }
 
-    /// Nobody interrupts.
+    /// An interrupt that never fires.
     #[must_use]
     pub fn never() -> Self {
         Self(watch::channel(false).1)
     }
 
-    /// Returns when Ctrl-C was pressed or the like, now or before.
+    /// Waits for a signal. Returns at once if one has already arrived.
     pub async fn wait(&self) {
         if self.0.clone().wait_for(|is_told| *is_told).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
 
-    /// Whether it comes by then, or came before.
+    /// Whether a signal has arrived, or arrives within `deadline`.
     #[must_use]
     pub fn comes_within(&self, deadline: Duration) -> bool {
         matches!(self.unless(move || thread::sleep(deadline)), Ok(None))
     }
 
-    /// Does `work` on a thread of its own: `None` if Ctrl-C came before its end, and the work is then abandoned.
+    /// Runs `work` on its own thread. If a signal arrives first, abandons it and returns `None`.
     ///
     /// # Errors
     /// The work panicked, or no thread could be started for it.
@@ -71,7 +71,7 @@ impl Interrupt {
             tokio::select! {
                 biased;
                 () = self.wait() => Ok(None),
-                done = tokio::task::spawn_blocking(work) => done.map(Some).context("it panicked"),
+                done = tokio::task::spawn_blocking(work) => done.map(Some).context("the task panicked"),
             }
         });
         runtime.shutdown_background();
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_that_panics_is_an_error_and_not_the_end_of_the_tool() {
+    fn panic_in_the_work_becomes_an_error() {
         let worked = Interrupt::never().unless(|| {
             if true {
                 panic!("on purpose")
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interrupt_abandons_the_work() {
+    fn interrupt_abandons_the_work() {
         let (tell, told) = watch::channel(false);
         let (started, has_started) = std::sync::mpsc::channel();
         let (end, may_end) = std::sync::mpsc::channel::<()>();

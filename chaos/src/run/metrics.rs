@@ -1,8 +1,8 @@
-//! `/metrics` of the tool while a run lasts, if it is asked for: which faults are on, so that dashboards and alerts of the cluster
-//! show what of it was the drill.
+//! The tool's optional `/metrics` endpoint, which lets dashboards and alerts show a drill's faults.
 //!
-//! Served and not written to a file for a node exporter: it needs nothing else on the machine, and with the tool the series go at
-//! once. A file would keep a fault on for as long as nobody removes it when the tool was killed.
+//! The metrics are served rather than written to a node exporter's text file. Serving needs nothing
+//! else on the machine, and the series vanish when the tool exits. A file would keep showing a
+//! fault after the tool was killed.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -26,7 +26,7 @@ use crate::scenario::FaultKind;
 
 const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// What the page is made of.
+/// The data behind the metrics page.
 #[derive(Debug, Clone)]
 pub(crate) struct Told {
     pub(crate) scenario: String,
@@ -35,13 +35,13 @@ pub(crate) struct Told {
 }
 
 /// # Errors
-/// Nothing can listen there.
+/// The address cannot be bound.
 pub(crate) async fn listen(address: Option<SocketAddr>) -> anyhow::Result<Option<TcpListener>> {
     let Some(address) = address else { return Ok(None) };
     Ok(Some(TcpListener::bind(address).await.with_context(|| format!("listening on {address} for --metrics"))?))
 }
 
-/// Until it is dropped. Without a listener it does nothing.
+/// Serves scrapes until the future is dropped. Does nothing without a listener.
 pub(crate) async fn serve(listener: Option<TcpListener>, told: Told) -> Infallible {
     let Some(listener) = listener else { return std::future::pending().await };
     let mut connections = JoinSet::new();
@@ -50,7 +50,7 @@ pub(crate) async fn serve(listener: Option<TcpListener>, told: Told) -> Infallib
             Some(_) = connections.join_next() => {}
             accepted = listener.accept(), if connections.len() < limits::SCRAPES_AT_ONCE_MAX => match accepted {
                 Ok((stream, _)) => drop(connections.spawn(answer(stream, told.clone()))),
-                // Such as too many open files: it comes again, and at once.
+                // An error such as too many open files would recur at once.
                 Err(_) => tokio::time::sleep(limits::SCRAPE_ACCEPT_PAUSE).await,
             },
         }
@@ -64,7 +64,7 @@ async fn answer(stream: TcpStream, told: Told) {
     });
     let mut server = http1::Builder::new();
     server.timer(TokioTimer::new()).header_read_timeout(limits::SCRAPE_DEADLINE);
-    // Whoever hangs up needs no answer.
+    // An error means that the scraper disconnected.
     let _gone = server.serve_connection(TokioIo::new(stream), service).await;
 }
 
@@ -75,30 +75,28 @@ fn respond(path: &str, told: &Told) -> hyper::http::Result<Response<Full<Bytes>>
     Response::builder().header(CONTENT_TYPE, TEXT).header(CACHE_CONTROL, "no-store").body(Full::from(page(told)))
 }
 
-/// Every kind of fault is there, at 0 while none of it is on.
+/// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
 fn page(told: &Told) -> String {
     let on = told.faults.now();
     let mut page = String::new();
-    let mut line = |text: std::fmt::Arguments<'_>| writeln!(page, "{text}").expect("a string takes everything");
-    line(format_args!("# HELP stampede_drill_info The run: always 1 while it lasts."));
+    let mut line = |text: std::fmt::Arguments<'_>| writeln!(page, "{text}").expect("writing to a string cannot fail");
+    line(format_args!("# HELP stampede_drill_info Scenario and seed of the current run. Always 1."));
     line(format_args!("# TYPE stampede_drill_info gauge"));
     line(format_args!("stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1", told.scenario, told.seed));
-    line(format_args!(
-        "# HELP stampede_drill_active Faults of a kind that are on now, from their firing until they are undone."
-    ));
+    line(format_args!("# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."));
     line(format_args!("# TYPE stampede_drill_active gauge"));
     for kind in FaultKind::ALL {
         let faults: BTreeSet<u32> = on.iter().filter(|event| *event.kind == *kind.name()).map(|event| event.fault).collect();
         line(format_args!("stampede_drill_active{{fault=\"{}\"}} {}", kind.name(), faults.len()));
     }
-    // One that is shorter than the scrape interval may never be seen on.
-    line(format_args!("# HELP stampede_drill_faults_total Faults of a kind that have fired."));
+    // A fault that is shorter than the scrape interval may never appear in the gauge.
+    line(format_args!("# HELP stampede_drill_faults_total Faults injected, by kind."));
     line(format_args!("# TYPE stampede_drill_faults_total counter"));
     for kind in FaultKind::ALL {
         let fired = told.faults.fired(kind.name());
         line(format_args!("stampede_drill_faults_total{{fault=\"{}\"}} {fired}", kind.name()));
     }
-    line(format_args!("# HELP stampede_drill_faults_landed_total Faults that were seen to hurt."));
+    line(format_args!("# HELP stampede_drill_faults_landed_total Faults that took effect."));
     line(format_args!("# TYPE stampede_drill_faults_landed_total counter"));
     line(format_args!("stampede_drill_faults_landed_total {}", told.faults.landed()));
     page
@@ -124,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_of_fault_is_counted_once_for_all_nodes_that_it_hits_and_until_it_is_undone() {
+    fn active_fault_counts_once_until_undone() {
         let faults = FaultsOn::default();
         let all = page(&told(faults.clone()));
         assert_eq!(all.lines().filter(|line| line.starts_with("stampede_drill_active{")).count(), FaultKind::ALL.len());
@@ -154,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_page_is_there_for_as_long_as_the_run_lasts() {
+    async fn metrics_are_served_only_during_the_run() {
         let listener = listen(Some("127.0.0.1:0".parse().unwrap())).await.unwrap();
         let address = listener.as_ref().unwrap().local_addr().unwrap();
         tokio::select! {
@@ -168,7 +166,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_port_that_another_has_is_named() {
+    async fn bind_error_names_the_address() {
         let taken = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = taken.local_addr().unwrap();
         let error = listen(Some(address)).await.unwrap_err();

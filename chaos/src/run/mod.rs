@@ -1,9 +1,9 @@
 //! One run: plan → start → warm-up → faults under load → heal → ask → drain → scan.
 //!
-//! It ends with the run's folder complete; what it means is for [`recheck`] to say. The folder is made before anything
-//! is started, and the plan is in it, so that a run that was cut short can be told apart and repeated.
+//! A run only fills its folder with evidence, which [`recheck`] then checks. The folder and the
+//! plan are written before anything starts, so that an aborted run can be identified and repeated.
 //!
-//! `conduct` has the order of the phases, `settle` what comes after the heal.
+//! `phases` runs the phases in order, and `settle` holds the steps after the heal.
 
 pub mod drill;
 mod fsync_probe;
@@ -38,7 +38,7 @@ use interrupt::Interrupt;
 use progress::{Live, Progress};
 use tui::Watched;
 
-/// For tasks that listen for late answers when a run ends.
+/// Time for tasks that still wait for late responses to stop at the end of a run.
 const TASKS_END: Duration = Duration::from_secs(1);
 
 pub struct Options {
@@ -50,27 +50,28 @@ pub struct Options {
     pub out: Option<PathBuf>,
     pub nodes: Nodes,
     pub live: Live,
-    /// Where the tool serves metrics of its own while the run lasts.
+    /// Address for the tool's own metrics.
     pub metrics: Option<SocketAddr>,
-    /// Repeats this run.
+    /// The command that repeats this run.
     pub command: String,
 }
 
-/// How the tool's part ended. Only [`Ended::Complete`] is judged in full.
+/// The way in which a run ended. Only [`Ended::Complete`] is checked in full.
 #[derive(Debug)]
 pub enum Ended {
-    /// Every phase was gone through.
+    /// Every phase finished.
     Complete(Aftermath),
-    /// A guard stopped it; the nodes are gone.
+    /// A guard stopped the run. The nodes have exited.
     Guard(String),
-    /// Ctrl-C; the nodes are gone.
+    /// A signal stopped the run. The nodes have exited.
     Interrupted,
-    /// It was stopped or failed, and left something on the machine: what, and how it failed.
+    /// The run was stopped or failed, and clean-up was incomplete. Lists the error, if any, and the
+    /// leftovers.
     LeftBehind(Vec<String>),
 }
 
 impl Ended {
-    /// `left`: what could not be taken back. That outranks why the run was stopped, or failed.
+    /// Adds the leftovers of clean-up, which outrank the reason why the run stopped or failed.
     fn healed(ended: anyhow::Result<Self>, left: Vec<String>) -> anyhow::Result<Self> {
         if left.is_empty() {
             return ended;
@@ -85,7 +86,7 @@ impl Ended {
         }
     }
 
-    /// What is still there.
+    /// The leftovers of clean-up.
     #[must_use]
     pub fn left_behind(&self) -> &[String] {
         match self {
@@ -96,27 +97,27 @@ impl Ended {
     }
 }
 
-/// What people should know beside the verdict.
+/// Problems to report along with the verdict.
 #[derive(Debug, Default)]
 pub struct Aftermath {
-    /// The surroundings or a node did not do as they should: such a run cannot be held.
+    /// Unexpected behaviour of a node or the environment. A run with any cannot pass.
     pub problems: Vec<String>,
     /// Processes, mounts, loop devices and namespaces of the run that are still there.
     pub left_behind: Vec<String>,
 }
 
 /// # Errors
-/// The tool or its surroundings failed: the folder says nothing of the system.
+/// The tool or its environment failed, so the folder says nothing about the system.
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Ended)> {
     let wall = wall_clock();
     let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
-    let folder = RunFolder::create(&root).with_context(|| format!("making the run's folder {}", root.display()))?;
-    std::fs::write(folder.scenario(), &options.text).context("keeping the scenario")?;
+    let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
+    std::fs::write(folder.scenario(), &options.text).context("writing scenario.toml")?;
     let progress = Progress::new(options.live);
     progress.say(&format!("run {}: {}", folder.root().display(), options.scenario.hypothesis));
 
     let epoch_ms = wall.duration_since(UNIX_EPOCH).ok().and_then(|since| u64::try_from(since.as_millis()).ok());
-    let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start()).context("making the history")?;
+    let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start()).context("creating history.bin")?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("starting the tool's runtime")?;
     let ended = runtime.block_on(async {
         let listener = metrics::listen(options.metrics).await?;
@@ -143,9 +144,9 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
             reason = guard::trip(&scenario.guards, folder.root(), &cluster) => Ok(Ended::Guard(reason)),
             ended = conducted => ended,
             never = tui::show(&watched) => match never {},
-            // Nodes that run already have disks elsewhere.
+            // An external cluster does not use this machine's disk.
             error = fsync_probe::watch(folder.root(), &watched.recorder), if matches!(options.nodes, Nodes::Started(_)) => {
-                Err(error).context("trying the machine's own disk")
+                Err(error).context("probing the machine's disk")
             }
             never = metrics::serve(listener, told) => match never {},
         };
@@ -155,28 +156,29 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         cluster.release_network();
         ended
     });
-    // Every task goes, and with the tasks the processes that they own and the hands on the history.
+    // Dropping the tasks also drops their processes and their handles on the history.
     runtime.shutdown_timeout(TASKS_END);
     let ended = ended.and_then(|ended| {
         if matches!(ended, Ended::Complete(_)) {
             writer.finish().context("closing the history")?;
         } else if matches!(ended, Ended::Guard(_)) {
-            // The guard may have tripped for a full disk: what was written is judged, and the rest proves nothing.
+            // The guard may have tripped on a full disk, so only what was written is checked.
             let _unwritten = writer.finish();
         }
         Ok(ended)
     });
-    // What the run itself could not take back; and what nobody wrote down.
-    let healed = undo::heal(folder.root(), Duration::ZERO, &options.nodes.confirmed()).context("taking back what is left")?;
+    // Undo what the run could not, and scan for leftovers that the journal does not list.
+    let healed = undo::heal(folder.root(), Duration::ZERO, &options.nodes.confirmed()).context("cleaning up after the run")?;
     let ended = match ended {
-        // What interrupts the tool's process group also ends what the tool has just started in it, and either may be noticed first.
+        // A signal to the process group also kills a child that has just started, and that failure
+        // may be noticed first.
         Err(_) if interrupt.comes_within(limits::INTERRUPT_HEARD) => Ok(Ended::Interrupted),
         ended => ended,
     };
     Ok((folder, Ended::healed(ended, healed.left)?))
 }
 
-/// For names and ids alone; everything that is judged is on the run's own clock.
+/// The wall-clock time, for names and ids only. Everything that is checked uses the run's clock.
 #[expect(clippy::disallowed_methods, reason = "the tool's one reader of the wall clock")]
 #[must_use]
 pub fn wall_clock() -> SystemTime {
@@ -197,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_left_behind_is_told_however_the_run_ended() {
+    fn leftovers_are_reported_however_the_run_ended() {
         let healed = |ended, left: &[&str]| Ended::healed(ended, left.iter().map(|left| (*left).to_owned()).collect());
         assert!(matches!(healed(Ok(Ended::Interrupted), &[]), Ok(Ended::Interrupted)));
         assert!(healed(Err(anyhow!("no leader")), &[]).is_err());

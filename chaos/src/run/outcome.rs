@@ -1,4 +1,5 @@
-//! From a run's folder to the exit code: lets the judge speak, and adds how the tool itself fared.
+//! Result of a run: the checker's verdict combined with the tool's own status, and the printed
+//! summary.
 
 use std::path::{Path, PathBuf};
 
@@ -13,17 +14,17 @@ use crate::run::recheck;
 use crate::run::{Aftermath, Ended};
 use crate::say;
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Debug)]
 pub struct Judgement {
     pub exit: Exit,
-    /// Ids of the broken invariants, and names of the failures of 2024 that came back.
+    /// Ids of the violated invariants, and names of the failures of 2024 that recurred.
     pub violated: Vec<String>,
-    /// Why it is not simply held.
+    /// Other reasons why the run did not pass, and notes.
     pub reasons: Vec<String>,
     /// Absent if the run did not get that far.
     pub folder: Option<PathBuf>,
-    /// Absent if there was nothing to judge.
+    /// Absent if there was nothing to check.
     pub verdict: Option<Verdict>,
 }
 
@@ -43,7 +44,8 @@ pub fn judge(folder: &RunFolder, ended: &Ended) -> anyhow::Result<Judgement> {
     Ok(Judgement { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
 }
 
-/// Nodes that all refuse their data trip a guard, which must not hide why. `None`: nothing is proved, or it cannot be judged.
+/// Nodes that all reject their data trip a guard, which must not hide the violation. Returns `None`
+/// if their exits prove none, or if the run cannot be checked.
 fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
     let mut evidence = Evidence::default();
     for record in HistoryReader::open(&folder.history()).ok()?.map_while(Result::ok) {
@@ -62,7 +64,7 @@ fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
 }
 
 fn judge_complete(folder: &RunFolder, aftermath: &Aftermath) -> anyhow::Result<Judgement> {
-    let mut judgement = match recheck::recheck(folder).context("judging the run") {
+    let mut judgement = match recheck::recheck(folder).context("checking the run") {
         Ok(verdict) => of_verdict(folder, verdict),
         Err(error) if aftermath.left_behind.is_empty() => return Err(error),
         Err(error) => Judgement { folder: Some(folder.root().to_owned()), ..Judgement::of_failure(&error) },
@@ -72,7 +74,7 @@ fn judge_complete(folder: &RunFolder, aftermath: &Aftermath) -> anyhow::Result<J
     Ok(judgement)
 }
 
-/// A broken invariant outranks what else went wrong, and a process that is left behind the rest.
+/// A violation outranks everything, and leftovers outrank everything else.
 fn with_residue(exit: Exit, left_behind: &[String]) -> Exit {
     if exit == Exit::Violated || left_behind.is_empty() { exit } else { Exit::Residue }
 }
@@ -86,10 +88,10 @@ fn of_verdict(folder: &RunFolder, verdict: Verdict) -> Judgement {
     Judgement { exit: verdict.exit(), violated, reasons, folder: Some(folder.root().to_owned()), verdict: Some(verdict) }
 }
 
-/// Judges an earlier run and prints what it came to.
+/// Checks an earlier run and prints its summary.
 ///
 /// # Errors
-/// It is no run's folder, or its files cannot be read.
+/// The folder is not a run's, or its files cannot be read.
 pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
     recheck_failing_on(FailOn::Any, run)
 }
@@ -97,7 +99,7 @@ pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
 /// [`recheck_and_print`], with the exit code that `fail_on` selects.
 ///
 /// # Errors
-/// It is no run's folder, or its files cannot be read.
+/// The folder is not a run's, or its files cannot be read.
 pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
     let folder = RunFolder::open(run)?;
     let judgement = of_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
@@ -106,7 +108,7 @@ pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
 }
 
 impl Judgement {
-    /// The tool failed before there was anything to judge.
+    /// The result when the tool failed before there was anything to check.
     #[must_use]
     pub fn of_failure(error: &anyhow::Error) -> Self {
         let reasons = vec![format!("{error:#}")];
@@ -124,7 +126,7 @@ impl Judgement {
         self
     }
 
-    /// One line.
+    /// The result in one line.
     #[must_use]
     pub fn summary(&self) -> String {
         let violated = (!self.violated.is_empty()).then(|| self.violated.join(" "));
@@ -134,7 +136,7 @@ impl Judgement {
         format!("{:?}{why}{folder}", self.exit)
     }
 
-    /// For people, on standard output.
+    /// Prints the summary on standard output.
     pub fn print(&self) {
         if let Some(verdict) = &self.verdict {
             print_verdict(verdict);
@@ -154,7 +156,7 @@ fn print_verdict(verdict: &Verdict) {
     for finding in &verdict.invariants {
         let state = match (finding.violations, finding.inconclusive.is_empty()) {
             (0, true) => "held".to_owned(),
-            (0, false) => "unsure".to_owned(),
+            (0, false) => "inconclusive".to_owned(),
             (count, _) if finding.only_missed_objectives() => format!("objective missed {count} times"),
             (count, _) => format!("BROKEN {count} times"),
         };
@@ -175,20 +177,15 @@ fn print_verdict(verdict: &Verdict) {
     if let Some(sizing) = verdict.sizing {
         say!("load    {sizing}");
     }
-    say!(
-        "orders  {} issued, {} orders/s over the {} s of traffic",
-        verdict.orders_issued,
-        verdict.orders_per_s,
-        verdict.traffic_s
-    );
+    say!("orders  {} issued, {} orders/s over {} s of traffic", verdict.orders_issued, verdict.orders_per_s, verdict.traffic_s);
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge, {peak_per_s} at the run's best");
+        say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak {peak_per_s}");
     }
     verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
     say!("judged  {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
     say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
-        say!("pauses  of writes around {count} leader kills: median {median} ms, longest {max} ms");
+        say!("pauses  in writes around {count} leader kills: median {median} ms, longest {max} ms");
     }
 }
 
@@ -203,8 +200,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_is_left_behind_outranks_a_judgement_that_failed() {
-        // A folder without a run: nothing can be judged.
+    fn leftovers_outrank_a_checker_failure() {
+        // An empty folder cannot be checked.
         let folder = tempfile::tempdir().unwrap();
         let run = RunFolder::create(&folder.path().join("run")).unwrap();
         assert!(judge(&run, &Ended::Complete(Aftermath::default())).is_err());
@@ -215,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_violation_that_fails_the_run_outranks_residue() {
+    fn only_a_violation_outranks_leftovers() {
         let left = ["node 2 still runs".to_owned()];
         assert_eq!(with_residue(Exit::Violated, &left), Exit::Violated);
         assert_eq!(with_residue(Exit::Held, &left), Exit::Residue);
@@ -223,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_summary_says_in_a_line_what_broke_why_else_and_where() {
+    fn summary_lists_violations_reasons_and_folder() {
         let all = Judgement {
             exit: Exit::Violated,
             violated: vec!["V2".to_owned(), "paid-twice".to_owned()],

@@ -1,4 +1,4 @@
-//! The phases of a run, in their order.
+//! The phases of a run, in order.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -31,20 +31,20 @@ use crate::traffic::clerk::Clerk;
 use crate::traffic::operator;
 use crate::traffic::{self, Gauges, Market};
 
-/// Of the source that this tool was built from; set by who builds it.
+/// Source revision of this tool, set at build time.
 const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
     Some(revision) => revision,
     None => "unknown",
 };
-/// Between two looks for nodes that ended by themselves; such a node is started again as a supervisor would.
+/// Polling interval for nodes that exited unexpectedly. They are restarted, as by a supervisor.
 const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
-/// Times that a node is started again after it ended by itself.
+/// Restarts of one node after unexpected exits.
 const SUPERVISED_RESTARTS_MAX: usize = 3;
 
-/// Complete, or ended by a guard that did not let a fault fire.
+/// Runs every phase, unless a guard forbids a fault.
 ///
 /// # Errors
-/// The tool or its surroundings failed.
+/// The tool or its environment failed.
 pub(super) async fn conduct(
     options: &Options,
     folder: &RunFolder,
@@ -59,13 +59,13 @@ pub(super) async fn conduct(
     facts.write(folder).context("writing run.json")?;
     cluster.form(scenario).await.context("forming the cluster")?;
     if let Nodes::Found { .. } = options.nodes {
-        // They had not been asked anything before.
+        // External nodes report their version only now that they have been contacted.
         facts.versions.insert("stampede".to_owned(), options.nodes.version(cluster).await);
         facts.write(folder).context("writing run.json")?;
     }
 
     let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
-    let codes = SerialCodes::from_hex(cluster.serial_key()).context("the drill's own serial key")?;
+    let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let market = Market::new(client, scenario, Arc::clone(gauges), codes);
     for series in &scenario.traffic.series {
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
@@ -78,7 +78,7 @@ pub(super) async fn conduct(
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
     let refused = tokio::select! {
         result = phases.go(epoch_ms, log, &mut aftermath) => result?,
-        () = progress.print(cluster, gauges) => unreachable!("it prints until it is dropped"),
+        () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
         result = supervise(cluster) => match result? {},
     };
     if let Some(reason) = refused {
@@ -107,7 +107,9 @@ pub(super) async fn conduct(
     let shed = gauges.shed.load(Ordering::Relaxed);
     if shed > 0 {
         let max = scenario.clients.buyers_in_flight_max;
-        aftermath.problems.push(format!("the tool shed {shed} arrivals: clients.buyers_in_flight_max is {max}"));
+        aftermath
+            .problems
+            .push(format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"));
     }
     facts.problems.clone_from(&aftermath.problems);
     facts.write(folder).context("writing run.json")?;
@@ -117,10 +119,10 @@ pub(super) async fn conduct(
 }
 
 fn told(unexpected: &UnexpectedExit) -> String {
-    format!("node {} ended by itself: {}", unexpected.node, unexpected.exit)
+    format!("node {} exited unexpectedly: {}", unexpected.node, unexpected.exit)
 }
 
-/// `run.json`, as the run begins.
+/// The initial contents of `run.json`.
 fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: String, planned: &Plan) -> RunFacts {
     let scenario = &options.scenario;
     let tool_version = format!("version {} revision {REVISION}", env!("CARGO_PKG_VERSION"));
@@ -151,15 +153,16 @@ fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: Stri
 }
 
 impl Aftermath {
-    /// `None` if it failed: it is among the problems then.
+    /// Records an error as a problem, and returns `None` for it.
     fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
         result.map_err(|error| self.problems.push(format!("{error:#}"))).ok()
     }
 
-    /// As [`Self::note`], of a node that is not there.
+    /// Like [`Self::note`], but only for an unavailable node.
     ///
     /// # Errors
-    /// Any other: the tool left a fault half-way, and the judge would blame the system for it.
+    /// Any other error: the tool left a fault half done, and the checker would blame the system for
+    /// it.
     fn note_of_nodes<T>(&mut self, result: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
         match result {
             Err(error) if !error.is::<NotThere>() => Err(error),
@@ -170,7 +173,7 @@ impl Aftermath {
 
 struct Phases<'a> {
     options: &'a Options,
-    /// At the pace of this run.
+    /// The scenario, scaled to this run's rate.
     scenario: &'a Scenario,
     cluster: &'a Arc<Cluster>,
     recorder: &'a Recorder,
@@ -185,8 +188,8 @@ impl Phases<'_> {
         self.recorder.record(Record::Phase { at_ns: self.recorder.now_ns(), phase })
     }
 
-    /// From the warm-up to the drain. What the system fails to do is noted; the judge sees it in the history. Ends early, with the
-    /// reason, if a guard did not let a fault fire.
+    /// Runs the phases from warm-up to drain. Failures of the system are only recorded, because the
+    /// checker finds them in the history. Returns early with the reason if a guard forbids a fault.
     async fn go(&self, epoch_ms: u64, log: LogFile, aftermath: &mut Aftermath) -> anyhow::Result<Option<String>> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
@@ -195,7 +198,7 @@ impl Phases<'_> {
             let (market, scenario, seed) = (Arc::clone(self.market), scenario.clone(), self.options.seed);
             tokio::spawn(async move { traffic::arrive(&market, &scenario, seed, epoch_ms).await })
         };
-        let offices = Offices::open(self.market, scenario, self.options.seed, epoch_ms);
+        let actors = Offices::open(self.market, scenario, self.options.seed, epoch_ms);
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
@@ -214,16 +217,19 @@ impl Phases<'_> {
 
         aftermath.note_of_nodes(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
-        arrivals.await.context("the arrivals panicked")?;
+        arrivals.await.context("the arrival task panicked")?;
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
-        offices.close(wait).await?;
+        actors.close(wait).await?;
         if !self.market.wait_finished(wait).await {
-            // Whatever they would still write could come after the scan.
+            // Otherwise their writes could arrive after the scan.
             self.market.close().await;
             let waited_s = wait.as_secs();
-            aftermath.problems.push(format!("buyers or notices still waited for an answer {waited_s} s after the heal"));
+            aftermath
+                .problems
+                .push(format!("buyers or notifications were still waiting for a response {waited_s} s after the heal"));
         }
-        // In this order: an unknown that is not there behind a fresh write, when no node has it any more, never happened.
+        // The order matters. Once no node is processing a call, and a fresh write has committed, a
+        // call that is absent never took effect.
         outlast_what_was_given_up(self.market).await;
         aftermath.note(buy_fresh(self.market, scenario, self.options.seed, epoch_ms).await);
         self.enter("ask", Phase::Ask)?;
@@ -235,7 +241,7 @@ impl Phases<'_> {
     }
 }
 
-/// Who works beside the buyers: the operator, the provider's clerk, and the auditor.
+/// The actors that run alongside the buyers: the operator, the refund clerk and the auditor.
 struct Offices {
     stop: watch::Sender<bool>,
     operator: JoinHandle<Result<(), HistoryClosed>>,
@@ -255,8 +261,9 @@ impl Offices {
         });
         let share = scenario.traffic.shares.settle_refund;
         let clerk = Clerk::new(market, seed, share);
-        let hours = stopped.clone();
-        let clerk = tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(hours).await } });
+        let clerk_stopped = stopped.clone();
+        let clerk =
+            tokio::spawn(async move { if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await } });
         let auditor = Auditor::new(market, scenario, seed, epoch_ms);
         let auditor = tokio::spawn(async move {
             match auditor {
@@ -267,20 +274,21 @@ impl Offices {
         Self { stop, operator, clerk, auditor }
     }
 
-    /// Who still waits for an answer after `wait` is sent away: what they had sent is unknown, and asked about.
+    /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
+    /// unknown, and are looked up later.
     async fn close(self, wait: Duration) -> anyhow::Result<()> {
         self.stop.send_replace(true);
-        for mut office in [self.operator, self.clerk, self.auditor] {
-            match tokio::time::timeout(wait, &mut office).await {
-                Ok(worked) => worked.context("an office panicked")??,
-                Err(_) => office.abort(),
+        for mut actor in [self.operator, self.clerk, self.auditor] {
+            match tokio::time::timeout(wait, &mut actor).await {
+                Ok(worked) => worked.context("the operator, clerk or auditor task panicked")??,
+                Err(_) => actor.abort(),
             }
         }
         Ok(())
     }
 }
 
-/// Ends only with an error.
+/// Restarts nodes that exit unexpectedly. Returns only on an error.
 async fn supervise(cluster: &Cluster) -> anyhow::Result<Infallible> {
     loop {
         tokio::time::sleep(SUPERVISE_INTERVAL).await;
@@ -292,7 +300,7 @@ async fn supervise(cluster: &Cluster) -> anyhow::Result<Infallible> {
     }
 }
 
-/// What watches the nodes while the run lasts.
+/// Tasks that collect the nodes' status, log and events during the run.
 struct Collectors {
     stop: watch::Sender<bool>,
     samples: Vec<JoinHandle<Result<(), HistoryClosed>>>,
@@ -301,7 +309,8 @@ struct Collectors {
 }
 
 impl Collectors {
-    /// With the file of the log, for others to add to: they must have dropped it before it is finished.
+    /// Also returns a handle for appending to the log file. Every clone must be dropped before the
+    /// file is finished.
     fn start(
         scenario: &Scenario,
         cluster: &Arc<Cluster>,
@@ -314,9 +323,9 @@ impl Collectors {
         if scenario.bounds.need_footprints() {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
-        let file = LogFile::create(folder).context("making log.bin")?;
+        let file = LogFile::create(folder).context("creating log.bin")?;
         let log = tokio::spawn(LogTail::new(file.clone()).follow(Arc::clone(cluster), stopped.clone()));
-        let tail = EventTail::create(folder).context("making events.bin")?;
+        let tail = EventTail::create(folder).context("creating events.bin")?;
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
         Ok((Self { stop, samples, log, events }, file))
     }
@@ -327,7 +336,7 @@ impl Collectors {
             sample.await.context("a status watcher panicked")??;
         }
         let readers = async { Ok((ended(self.log, "log").await?, ended(self.events, "events").await?)) };
-        tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("a reader hangs")?
+        tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
     }
 }
 
@@ -342,7 +351,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_is_not_there_is_judged_and_a_fault_that_the_tool_left_half_way_is_not() {
+    fn unavailable_node_is_a_problem_but_a_failed_injection_is_an_error() {
         let mut aftermath = Aftermath::default();
         let not_there = Err(NotThere("node 2 ended".into())).context("after fault 7");
         assert!(matches!(aftermath.note_of_nodes::<()>(not_there), Ok(None)));

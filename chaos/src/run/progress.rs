@@ -1,5 +1,6 @@
-//! What the run is doing, for people: the phase that it is in, and one line a second on standard error, unless [`crate::run::tui`] shows
-//! it on the whole terminal.
+//! Progress output: the current phase, and one line a second on standard error.
+//!
+//! The lines are suppressed while [`crate::run::tui`] has the terminal.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Instant;
@@ -10,13 +11,13 @@ use crate::cluster::Cluster;
 use crate::say_aside;
 use crate::traffic::Gauges;
 
-/// How a run shows itself while it lasts.
+/// The way in which a run displays its progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Live {
     Nothing,
-    /// For machines, and for terminals that can do no more.
+    /// One line a second, for logs and simple terminals.
     Lines,
-    /// The whole terminal.
+    /// The full-screen view.
     Screen,
 }
 
@@ -24,7 +25,7 @@ pub struct Progress {
     phase: Mutex<&'static str>,
     pub faults_landed: AtomicU32,
     live: Live,
-    /// A line would land in the middle of it.
+    /// Set while the full-screen view is open, which a line would garble.
     is_on_screen: AtomicBool,
 }
 
@@ -49,7 +50,7 @@ impl Progress {
         *self.phase.lock()
     }
 
-    /// No lines as long as `is`.
+    /// Suppresses or resumes the lines.
     pub fn is_on_screen(&self, is: bool) {
         self.is_on_screen.store(is, Ordering::Relaxed);
     }

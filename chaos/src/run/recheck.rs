@@ -1,4 +1,5 @@
-//! Judges a run from the files of its folder alone: right after the run, or years later with a newer judge.
+//! Entry point of the checker. It needs only a run's folder, so a newer version can check an old
+//! run.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,21 +14,22 @@ use crate::history::RunFolder;
 use crate::model::serial_code::SerialCodes;
 use crate::report;
 
-/// Reads, judges, and writes `verdict.json`, `junit.xml` and `report.html`.
+/// Reads and checks a run, and writes `verdict.json`, `junit.xml` and `report.html`.
 ///
 /// # Errors
-/// `run.json` or a file beside it cannot be read at all, or a report cannot be written: the tool failed, the system was not
-/// judged. (Evidence that is missing or torn is no error: it makes the verdict inconclusive.)
+/// `run.json` or another file cannot be read at all, or a report cannot be written. That is a
+/// failure of the tool, not a verdict. Missing or truncated evidence is not an error: it makes the
+/// verdict inconclusive.
 pub fn recheck(folder: &RunFolder) -> io::Result<Verdict> {
     or_error_if_it_panics(|| judge_folder(folder))
 }
 
-/// A judge that panics has said nothing: the tool failed.
+/// Turns a panic of the checker into a failure of the tool.
 fn or_error_if_it_panics<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-    // Nothing is shared with what panicked but the files of the folder, which are read again by whoever asks again.
+    // This is unwind safe: only the folder's files are shared, and the next check reads them again.
     catch_unwind(AssertUnwindSafe(judging)).unwrap_or_else(|cause| {
         let text = cause.downcast_ref::<String>().map(String::as_str).or_else(|| cause.downcast_ref::<&str>().copied());
-        Err(io::Error::other(format!("the judge panicked: {}", text.unwrap_or("without a word"))))
+        Err(io::Error::other(format!("the checker panicked: {}", text.unwrap_or("no message"))))
     })
 }
 
@@ -45,13 +47,13 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     evidence.moments = moments;
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
-    // To remove gigabytes of files takes as long.
+    // Deleting gigabytes of scratch files takes as long as these checks.
     let (findings, ()) = beside(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
     let judging_ms = JudgingMs { reading, replaying, lots, whole: lap.ms() };
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);
-        finding.unsure(format!("nothing else was judged, for a guard stopped the run: {guard}"));
+        finding.unsure(format!("nothing else was checked because a guard stopped the run: {guard}"));
         verdict.rest_on(finding);
     }
     std::fs::write(folder.verdict(), serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?)?;
@@ -61,7 +63,7 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     Ok(verdict)
 }
 
-/// Since the last look.
+/// A stopwatch that measures the time since its last reading.
 struct Lap(Instant);
 
 impl Lap {
@@ -80,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_of_the_judge_is_the_tools_failure() {
+    fn checker_panic_is_a_tool_failure() {
         let error = or_error_if_it_panics::<()>(|| panic!("overflow")).unwrap_err();
         assert!(error.to_string().contains("overflow"), "{error}");
     }

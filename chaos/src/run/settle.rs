@@ -1,4 +1,5 @@
-//! After the heal: fresh writes must succeed, every unknown is asked about, the replicas must come together.
+//! Steps after the heal: make fresh writes, resolve unknown outcomes, wait for replicas to
+//! converge.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,16 +18,17 @@ use crate::traffic::Market;
 use crate::traffic::plan;
 use crate::traffic::retry::Wish;
 
-/// Sessions of questions start here; those of buyers are below, those of deliveries above.
+/// First session id for lookups. Buyers use lower ids, and notifications higher ones.
 const FIRST_SESSION: u32 = 1 << 30;
-/// Between two looks whether the replicas agree.
+/// Polling interval while the replicas converge.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
-/// Beyond its payment window, an order is expired by the leader within this.
+/// Time for the leader to expire an order after its payment window.
 const EXPIRY_SLACK: Duration = Duration::from_secs(5);
-/// Orders of a longer window are not waited for: they stay as they are.
+/// Orders with a longer payment window are left unpaid, without waiting for them to expire.
 const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
 
-/// Waits until nobody has a call any more that was given up: what is not there from then on, behind one more write, never comes.
+/// Waits until no node can still be processing an abandoned call. A call that is absent after one
+/// more write then never takes effect.
 pub(super) async fn outlast_what_was_given_up(market: &Market) {
     market.client.wait_silent().await;
     let is_any_left = !market.left_unknown.lock().is_empty();
@@ -35,7 +37,7 @@ pub(super) async fn outlast_what_was_given_up(market: &Market) {
     }
 }
 
-/// The longest that a node still works for a caller that is gone.
+/// The longest time for which a node keeps processing an abandoned call.
 fn server_deadline(clients: &Clients) -> Duration {
     if clients.deadline_on_wire == Share::default() {
         return limits::SERVER_DEADLINE;
@@ -43,8 +45,8 @@ fn server_deadline(clients: &Clients) -> Duration {
     clients.attempt_deadline.get().clamp(limits::SERVER_DEADLINE, limits::SERVER_DEADLINE_MAX)
 }
 
-/// Looks up, by the id that was sent, what became of each request that its sender gave up. What is not known at the end of
-/// `bound` stays unknown, and the judge says so.
+/// Looks up each abandoned request by its id. An outcome that is not resolved within `bound` stays
+/// unknown, and the checker reports it.
 ///
 /// # Errors
 /// The history can no longer be written.
@@ -63,7 +65,8 @@ pub(super) async fn ask_unknowns(market: &Market, bound: Duration) -> Result<(),
     tokio::time::timeout(bound, asking).await.unwrap_or(Ok(()))
 }
 
-/// A read has no effect that could be unknown. What no read shows is asked for by sending it again.
+/// The request that reveals the outcome of `request`: a read, or a retry if no read shows it. A
+/// read has no outcome to resolve.
 fn question(request: &Request) -> Option<Request> {
     let consistency = Consistency::Linearizable;
     match request {
@@ -86,8 +89,8 @@ fn question(request: &Request) -> Option<Request> {
     }
 }
 
-/// New orders, placed through every node in turn, and paid. Each node must take its own: buyers who go on to the next would hide one
-/// that never serves again.
+/// Places new orders through each node in turn, and pays them. A node must accept its own orders,
+/// because failing over would hide a node that never recovers.
 pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<()> {
     let nodes = market.client.node_ids().count();
     let mut turns: VecDeque<usize> = (0..nodes).collect();
@@ -102,24 +105,21 @@ pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u
             first_node: 0,
             way: Way::Unary { deadline_on_wire: false },
         };
-        // A series that is sold out refuses, also when all is well.
+        // A healthy cluster refuses the order if the series is sold out.
         if matches!(place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?, Outcome::Refused { .. }) {
             continue;
         }
         let mut charge = buyer.payments[0].clone();
         (charge.notice_delay_ms, charge.repeat_after_ms) = (0, None);
         let answer = tokio::time::timeout(scenario.bounds.known.get(), market.provider.charge(market, charge)).await;
-        ensure!(
-            matches!(answer, Ok(Ok(Outcome::Written(_)))),
-            "a fresh payment did not get through after the heal: {answer:?}"
-        );
+        ensure!(matches!(answer, Ok(Ok(Outcome::Written(_)))), "a fresh payment did not succeed after the heal: {answer:?}");
     }
-    ensure!(turns.len() == nodes, "of {nodes} nodes, {} took their fresh orders after the heal", turns.len());
+    ensure!(turns.len() == nodes, "only {} of {nodes} nodes accepted their fresh orders after the heal", turns.len());
     Ok(())
 }
 
-/// A node that does not take it `within` has no more turns, and the next is sent the same: what is asked afterwards must be behind a
-/// fresh write, and this order must not stay unknown.
+/// A node that does not accept the order `within` the time loses its turns, and the next node gets
+/// the same order. The lookups must follow a fresh write, and this order must not stay unknown.
 async fn place_in_turn(market: &Market, turns: &mut VecDeque<usize>, place: Wish, within: Duration) -> anyhow::Result<Outcome> {
     while let Some(first_node) = turns.pop_front() {
         if let Some(outcome) = market.until_known_there(Wish { first_node, ..place.clone() }, within).await? {
@@ -127,10 +127,10 @@ async fn place_in_turn(market: &Market, turns: &mut VecDeque<usize>, place: Wish
             return Ok(outcome);
         }
     }
-    bail!("no node took a fresh order after the heal")
+    bail!("no node accepted a fresh order after the heal")
 }
 
-/// Waits until no order waits for its payment and every replica has applied the same.
+/// Waits until no order awaits payment and every replica has the same applied index.
 pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let start = Instant::now();
     let expiry = if payment_window <= WINDOW_AWAITED_MAX { payment_window + EXPIRY_SLACK } else { Duration::ZERO };
@@ -143,12 +143,12 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
             && positions.iter().all(|(applied, last)| (applied, last) == (&positions[0].0, applied));
         let waiting: u64 = statuses.iter().map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment).sum();
         let is_quiet = waiting == 0 || start.elapsed() > expiry;
-        // Twice the same: nothing is on its way any more.
+        // Two equal polls in a row mean that no entry is still in flight.
         if are_equal && is_quiet && before.as_ref() == Some(&positions) {
             return Ok(());
         }
         if start.elapsed() > limits::CONVERGE_DEADLINE {
-            bail!("the replicas did not come together: (applied, last) are {positions:?}");
+            bail!("the replicas did not converge: their (applied, last) indexes are {positions:?}");
         }
         before = Some(positions);
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -162,19 +162,19 @@ mod tests {
     use crate::traffic::tests::{UNUSED_PORT, a_market};
 
     #[tokio::test]
-    async fn a_fresh_order_that_one_node_does_not_take_is_sent_to_each_of_the_others() {
+    async fn fresh_order_fails_over_to_every_node() {
         let (market, recorded) = a_market(&[UNUSED_PORT; 3], |_| {});
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.bounds.known = Span::from_millis(100);
         let error = buy_fresh(&market, &scenario, 1, 0).await.unwrap_err();
-        assert_eq!(error.to_string(), "no node took a fresh order after the heal");
+        assert_eq!(error.to_string(), "no node accepted a fresh order after the heal");
         let mut calls: Vec<_> = recorded.read(market).await.invokes.into_iter().map(|call| (call.node, call.request)).collect();
         calls.dedup();
         assert_eq!(calls, [1, 2, 3].map(|node| (node, calls[0].1.clone())));
     }
 
     #[test]
-    fn a_node_works_for_a_caller_that_is_gone_as_long_as_it_was_told_or_by_itself() {
+    fn server_deadline_follows_the_deadline_on_the_wire() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         let mut deadline = |attempt_ms, told: &str| {
             scenario.clients.attempt_deadline = Span::from_millis(attempt_ms);

@@ -1,4 +1,4 @@
-//! Load sizing: scales a scenario's rate to the capacity of the cluster, measured before the warm-up.
+//! Load sizing: scales a scenario's rate to the cluster's capacity, measured before the warm-up.
 
 use std::sync::Arc;
 

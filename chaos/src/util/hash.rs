@@ -1,6 +1,7 @@
-//! Hash maps of the judge: quick, and the same in every process, so that a run judged twice reads the same.
+//! Fast, deterministic hash maps for the checker, so that checking a run twice gives the same
+//! output.
 //!
-//! No defence against chosen keys: the keys are the tool's own.
+//! They do not resist adversarial keys, which is safe because the tool generates the keys.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,6 +9,6 @@ use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
 pub type Map<K, V> = HashMap<K, V, FxBuildHasher>;
-/// By key, and in the order in which they came, without gaps. Nothing is ever removed.
+/// A map that also indexes its entries densely, in insertion order. Entries are never removed.
 pub type Table<K, V> = IndexMap<K, V, FxBuildHasher>;
 pub type Set<K> = HashSet<K, FxBuildHasher>;

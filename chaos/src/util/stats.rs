@@ -1,4 +1,4 @@
-//! Figures that people read: what is counted in nanoseconds and calls, rounded, and how it is spread.
+//! Percentiles, rounding and formatting of statistics for display.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub const MS: u64 = 1_000_000;
 
 /// Exact below 2^53.
-#[expect(clippy::cast_precision_loss, reason = "figures for people")]
+#[expect(clippy::cast_precision_loss, reason = "statistics for display")]
 #[must_use]
 pub const fn float(value: u64) -> f64 {
     value as f64
@@ -19,26 +19,26 @@ pub fn tenths(value: f64) -> f64 {
     (value * 10.0).round() / 10.0
 }
 
-/// Milliseconds, in tenths.
+/// Converts nanoseconds to milliseconds, rounded to one decimal.
 #[must_use]
 pub fn ms(ns: u64) -> f64 {
     tenths(float(ns) / float(MS))
 }
 
-/// Hundredths of a percent: what is not quite all never reads as 100.
+/// Rounds down to two decimals, so that anything short of the whole never reads as 100.
 #[must_use]
 pub fn percent(part: u64, whole: u64) -> Option<f64> {
     const HUNDREDTHS: f64 = 10_000.0;
     (whole > 0).then(|| (float(part) / float(whole) * HUNDREDTHS).floor() / 100.0)
 }
 
-/// The smallest value that at least `percent` of them do not exceed (nearest rank). `None` of nothing.
+/// The nearest-rank percentile, or `None` for an empty slice.
 #[must_use]
 pub fn percentile<T: Copy>(sorted: &[T], percent: usize) -> Option<T> {
     sorted.get((sorted.len() * percent).div_ceil(100).saturating_sub(1)).copied()
 }
 
-/// With a comma between thousands.
+/// Formats a count with thousands separators.
 #[must_use]
 pub fn grouped(count: u64) -> String {
     let digits = count.to_string();
@@ -52,7 +52,7 @@ pub fn grouped(count: u64) -> String {
     text
 }
 
-/// A stretch of time, in the unit that it is read in: `4.2 ms`, `850 ms`, `2.35 s`, `74 s`.
+/// Formats a duration in a suitable unit: `4.2 ms`, `850 ms`, `2.35 s`, `74 s`.
 #[must_use]
 pub fn duration(ms: f64) -> String {
     match ms {
@@ -63,16 +63,16 @@ pub fn duration(ms: f64) -> String {
     }
 }
 
-/// A moment of the run, for people: `12.345 s`.
+/// Formats a time since the start of the run: `12.345 s`.
 #[must_use]
 pub fn moment(ms: f64) -> String {
     format!("{:.3} s", ms / 1_000.0)
 }
 
-/// A moment by the wall clock; `-`: not known.
+/// Formats a wall-clock time. Zero means unknown, and gives `-`.
 #[must_use]
 pub fn wall_time(since_1970_ms: u64) -> String {
-    /// With five digits a year has no such form.
+    /// RFC 3339 cannot represent a five-digit year.
     const YEAR_10000_MS: u64 = 253_402_300_800_000;
     match since_1970_ms {
         0 => "-".into(),
@@ -81,7 +81,7 @@ pub fn wall_time(since_1970_ms: u64) -> String {
     }
 }
 
-/// How some measurements are spread; in their unit.
+/// Summary of a distribution, in the unit of its measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Spread {
     pub count: u64,
@@ -91,7 +91,7 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// `None` of nothing.
+    /// Returns `None` if there are no values.
     #[must_use]
     pub fn of(values: impl IntoIterator<Item = f64>) -> Option<Self> {
         let mut sorted: Vec<f64> = values.into_iter().collect();
@@ -100,7 +100,7 @@ impl Spread {
         Some(Self { count: sorted.len() as u64, p50: at(50)?, p95: at(95)?, max: at(100)? })
     }
 
-    /// Of milliseconds, as p50 / p95 / max; one measurement alone has no spread.
+    /// Formats milliseconds as p50 / p95 / max, or as one value if there is only one.
     #[must_use]
     pub fn durations(self) -> String {
         match self.count {
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_values_that_were_measured() {
+    fn percentile_uses_nearest_rank() {
         let hundred: Vec<u64> = (1..=100).collect();
         assert_eq!([50, 95, 99, 100].map(|percent| percentile(&hundred, percent)), [50, 95, 99, 100].map(Some));
         assert_eq!(percentile(&[7, 9], 50), Some(7));
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spread_does_not_ask_for_an_order() {
+    fn spread_accepts_unsorted_values() {
         let spread = Spread::of((1..=20).rev().map(f64::from));
         assert_eq!(spread, Some(Spread { count: 20, p50: 10.0, p95: 19.0, max: 20.0 }));
         assert_eq!(spread.unwrap().durations(), "10 ms / 19 ms / 20 ms");
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_are_written_as_people_read_them() {
+    fn numbers_and_times_are_formatted_for_display() {
         assert_eq!([0, 999, 1_000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
         assert_eq!([0.04, 4.24, 850.4, 2_345.0, 74_000.0].map(duration), ["0 ms", "4.2 ms", "850 ms", "2.35 s", "74 s"]);
         assert_eq!(moment(12_345.0), "12.345 s");
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_was_lost_is_seen_in_the_percentage() {
+    fn percent_rounds_down() {
         assert_eq!(percent(999_999, 1_000_000), Some(99.99));
         assert_eq!(percent(10, 10), Some(100.0));
         assert_eq!(percent(0, 0), None);

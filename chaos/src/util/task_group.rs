@@ -1,4 +1,4 @@
-//! Counts tasks that run on their own: how many may be there at once, when all have left, and how to send them away.
+//! Bounded group of spawned tasks that can be awaited or cancelled together.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -14,20 +14,21 @@ pub struct Crowd {
 impl Crowd {
     #[must_use]
     pub fn new(places_max: u32) -> Self {
-        let places = usize::try_from(places_max).expect("32 bits fit");
+        let places = usize::try_from(places_max).expect("a u32 fits in a usize");
         Self { places: Arc::new(Semaphore::new(places)), places_max, sent_away: watch::Sender::new(()) }
     }
 
-    /// Runs a task of the crowd; false if every place is taken, and the task is dropped.
+    /// Spawns `task`. If the group is full, drops it and returns false.
     pub fn admit(&self, task: impl Future<Output = ()> + Send + 'static) -> bool {
         let Some(place) = self.enter() else { return false };
         let mut sent_away = self.sent_away.subscribe();
-        // Unboxed, it would be twice in what is spawned, and that is copied several times on its way.
+        // Without the box, the spawned future would hold the task twice, and spawning copies it
+        // several times.
         let task = Box::pin(task);
         tokio::spawn(async move {
             tokio::select! {
                 () = task => {}
-                // Fails only when the crowd itself is gone: then nobody waits for the task either.
+                // This fails only if the group was dropped, and then nothing waits for the task.
                 _ = sent_away.changed() => {}
             }
             drop(place);
@@ -35,18 +36,18 @@ impl Crowd {
         true
     }
 
-    /// A place for something that is no task of its own; held until it is dropped.
+    /// Takes a permit for work that is not a spawned task.
     #[must_use]
     pub fn enter(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.places).try_acquire_owned().ok()
     }
 
-    /// Waits until every place is free.
+    /// Waits until every permit is free.
     pub async fn wait_empty(&self) {
         let _all = self.places.acquire_many(self.places_max).await;
     }
 
-    /// Drops every task that is there at the point where it waits; all have left when it returns.
+    /// Cancels every task at its current await point, and waits until all have ended.
     pub async fn send_away(&self) {
         self.sent_away.send_replace(());
         self.wait_empty().await;
@@ -68,7 +69,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_for_ever_leaves_when_sent_away() {
+    async fn cancellation_ends_a_pending_task() {
         let crowd = Crowd::new(2);
         let has_ended = Arc::new(AtomicBool::new(false));
         let note = NotesItsEnd(Arc::clone(&has_ended));
@@ -82,7 +83,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_is_admitted_beyond_the_places() {
+    async fn full_group_rejects_tasks() {
         let crowd = Crowd::new(1);
         let place = crowd.enter();
         assert!(place.is_some() && !crowd.admit(async {}));

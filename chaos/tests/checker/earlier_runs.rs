@@ -1,4 +1,4 @@
-//! `show`, `list` and `diff`: what people ask of earlier runs, through the tool itself.
+//! The `show`, `list` and `diff` commands, tested through the binary.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ fn tool(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).args(arguments).output().expect("the tool starts")
 }
 
-/// What it says, if it ends with 0.
+/// Runs the tool, asserts that it exits with 0, and returns its output.
 fn said(arguments: &[&str]) -> String {
     let output = tool(arguments);
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
@@ -36,7 +36,7 @@ fn path(folder: &RunFolder) -> &str {
 }
 
 #[test]
-fn show_says_what_a_run_came_to() {
+fn show_prints_the_results() {
     let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     run.facts.exit = Some(0);
@@ -61,40 +61,40 @@ fn show_says_what_a_run_came_to() {
 }
 
 #[test]
-fn a_reader_that_has_gone_does_not_change_the_exit_code() {
+fn closed_pipe_does_not_change_the_exit_code() {
     let drills = tempfile::tempdir().unwrap();
     let folder = write(&clean(7, 600, 12), &drills.path().join("one"));
     for (arguments, code) in [(["recheck", path(&folder)], 0), (["plan", "smoke"], 0), (["plan", "no-such-scenario"], 64)] {
-        let (reader, nobody_reads) = std::io::pipe().unwrap();
+        let (reader, closed_pipe) = std::io::pipe().unwrap();
         drop(reader);
         let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
-        let ended = tool.args(arguments).stdout(nobody_reads.try_clone().unwrap()).stderr(nobody_reads).status().unwrap();
+        let ended = tool.args(arguments).stdout(closed_pipe.try_clone().unwrap()).stderr(closed_pipe).status().unwrap();
         assert_eq!(ended.code(), Some(code), "{arguments:?}");
     }
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_plan_that_a_full_disk_did_not_take_is_the_tools_failure() {
+fn write_error_on_stdout_is_a_tool_failure() {
     let full = fs::File::options().write(true).open("/dev/full").unwrap();
     let ended = Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).args(["plan", "smoke"]).stdout(full).output().unwrap();
     assert_eq!(ended.status.code(), Some(3));
-    assert!(String::from_utf8_lossy(&ended.stderr).contains("not written whole"));
+    assert!(String::from_utf8_lossy(&ended.stderr).contains("failed to write the output"));
 }
 
 #[test]
-fn a_run_that_was_not_judged_is_shown_as_that() {
+fn show_reports_an_unchecked_run() {
     let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     run.facts.exit = Some(4);
     let folder = run.write(&drills.path().join("guarded"));
     let text = said(&["show", path(&folder)]);
-    assert!(text.contains("verdict   not judged\nexit      4 (stopped by a guard, healed)\n"), "{text}");
+    assert!(text.contains("verdict   not judged\nexit      4 (stopped by a guard, cleaned up)\n"), "{text}");
     assert!(text.contains(&format!("stampede-chaos recheck {}", path(&folder))), "{text}");
 }
 
 #[test]
-fn list_has_the_newest_first_and_survives_a_damaged_folder() {
+fn list_is_newest_first_and_skips_corrupt_runs() {
     let drills = tempfile::tempdir().unwrap();
     for (name, started_at_ms) in [("middle", 2_000), ("newest", 3_000), ("oldest", 1_000)] {
         let mut run = clean(7, 600, 12);
@@ -125,12 +125,12 @@ fn list_has_the_newest_first_and_survives_a_damaged_folder() {
 }
 
 #[test]
-fn diff_names_what_differs_and_by_how_much() {
+fn diff_reports_differences_and_ratios() {
     let drills = tempfile::tempdir().unwrap();
     let one = write(&clean(7, 600, 12), &drills.path().join("one"));
     let mut other = clean(7, 600, 12);
     other.facts.versions.insert("stampede".into(), "version 2".into());
-    // One answer that nobody can have given.
+    // Make one response impossible.
     let written = other.records.iter_mut().find_map(|record| match record {
         Record::Return(answer) => match &mut answer.outcome {
             Outcome::Written(written) if written.receipt.place.log_index > 50 => Some(written),
@@ -139,7 +139,7 @@ fn diff_names_what_differs_and_by_how_much() {
         _ => None,
     });
     written.unwrap().receipt.place.log_index += 1;
-    // All twice as slow.
+    // Double every latency.
     for record in &mut other.records {
         if let Record::Invoke(invoke) = record {
             invoke.intended_ns = invoke.intended_ns.saturating_sub(4_500_000);
@@ -165,13 +165,13 @@ fn diff_names_what_differs_and_by_how_much() {
 }
 
 #[test]
-fn a_folder_that_is_no_run_is_a_usage_error_that_says_so() {
+fn folder_without_a_run_is_a_usage_error() {
     let folder = tempfile::tempdir().unwrap();
     let there = folder.path().to_str().unwrap();
     for (arguments, why) in [
-        (vec!["show", there], "is no run's folder: it has no run.json"),
-        (vec!["diff", there, there], "is no run's folder: it has no run.json"),
-        (vec!["show", "no-such-run"], "there is no folder no-such-run, nor target/drills/no-such-run"),
+        (vec!["show", there], "is not the folder of a run: it has no run.json"),
+        (vec!["diff", there, there], "is not the folder of a run: it has no run.json"),
+        (vec!["show", "no-such-run"], "neither no-such-run nor target/drills/no-such-run exists"),
         (vec!["list", "no-such-folder"], "no-such-folder"),
     ] {
         let output = tool(&arguments);
@@ -182,7 +182,7 @@ fn a_folder_that_is_no_run_is_a_usage_error_that_says_so() {
 }
 
 #[test]
-fn a_run_is_found_by_its_name_and_the_newest_without_one() {
+fn show_finds_a_run_by_name_and_defaults_to_the_newest() {
     let place = tempfile::tempdir().unwrap();
     let drills = place.path().join("target/drills");
     fs::create_dir_all(&drills).unwrap();

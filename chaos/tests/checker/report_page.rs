@@ -1,4 +1,4 @@
-//! `report.html`: whole without a network, hostile names and all.
+//! `report.html`: it is self-contained, its links resolve, and it escapes hostile names.
 
 use stampede_chaos::checks::verdict::Ruling;
 use stampede_chaos::history::*;
@@ -39,7 +39,7 @@ fn ids(page: &str) -> Vec<&str> {
 }
 
 #[test]
-fn whatever_comes_from_the_run_is_escaped() {
+fn run_data_is_escaped() {
     let mut run = broken_run();
     run.facts.scenario = HOSTILE.into();
     run.facts.command = HOSTILE.into();
@@ -63,7 +63,7 @@ fn whatever_comes_from_the_run_is_escaped() {
 }
 
 #[test]
-fn the_page_asks_for_nothing_beyond_itself() {
+fn page_loads_no_external_resources() {
     let page = page_of(&broken_run());
     for asks in ["http:", "https:", "src=", "url(", "@import", "<link", "fetch(", "XMLHttpRequest", "import("] {
         assert!(!page.contains(asks), "{asks}");
@@ -73,7 +73,7 @@ fn the_page_asks_for_nothing_beyond_itself() {
 }
 
 #[test]
-fn every_link_of_a_violation_leads_to_the_call_or_entry_that_proves_it() {
+fn violation_links_resolve() {
     let page = page_of(&broken_run());
     let ids = ids(&page);
     let links: Vec<&str> = page.split(" href=\"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
@@ -89,7 +89,7 @@ fn every_link_of_a_violation_leads_to_the_call_or_entry_that_proves_it() {
 }
 
 #[test]
-fn the_plots_share_one_stretch_of_time_and_hold_what_a_zoom_shows() {
+fn plots_share_one_time_range_and_have_both_resolutions() {
     let run = clean(7, 600, 12);
     let page = page_of(&run);
     let mut end_ms = run.records.iter().filter_map(|record| match record {
@@ -107,7 +107,7 @@ fn the_plots_share_one_stretch_of_time_and_hold_what_a_zoom_shows() {
 }
 
 #[test]
-fn an_empty_run_has_a_page_too() {
+fn empty_run_has_a_page() {
     let mut run = clean(7, 600, 12);
     run.records.clear();
     let page = page_of(&run);

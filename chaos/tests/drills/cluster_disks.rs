@@ -1,6 +1,6 @@
-//! What a cluster does with the disks of its nodes when a fault, or somebody else, leaves them in disorder.
+//! Recovery and release of the nodes' disks after a fault or another process has disturbed them.
 //!
-//! Needs root and loop devices.
+//! These tests need root and loop devices.
 
 use std::fs;
 use std::fs::File;
@@ -21,7 +21,7 @@ use tokio::io::AsyncReadExt;
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, exclusive, stub_node};
 
-/// Of programs that are no nodes, each with a disk.
+/// A cluster of stub nodes, each with a disk.
 async fn cluster_with_disks(folder: &Path) -> (Cluster, HistoryWriter) {
     let (scenario, _) = Scenario::load("power-cut").unwrap();
     stub_node::cluster(&scenario, folder).await
@@ -36,7 +36,7 @@ fn can_write(disk: &Disk) -> bool {
 }
 
 #[tokio::test]
-async fn a_disk_that_a_fault_left_dead_or_full_is_healed_and_its_node_started_on_it() {
+async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -64,7 +64,8 @@ async fn a_disk_that_a_fault_left_dead_or_full_is_healed_and_its_node_started_on
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
 }
 
-/// Has a mount namespace of its own, as a container has, and works in `directory` there, until it is dropped.
+/// Starts a process in its own mount namespace, like a container, with `directory` as its working
+/// directory.
 async fn container(directory: &Path) -> tokio::process::Child {
     let mut command = tokio::process::Command::new("unshare");
     command.args(["--mount", "sh", "-c", "echo; exec cat"]).current_dir(directory).kill_on_drop(true);
@@ -73,9 +74,10 @@ async fn container(directory: &Path) -> tokio::process::Child {
     child
 }
 
-/// `power-cut`, seed 3, blamed a node that was started on the dead file system which such a namespace had kept.
+/// A mount namespace that kept a dead file system would make the checker blame the node that
+/// restarts on it.
 #[tokio::test]
-async fn a_container_that_starts_during_a_run_keeps_no_disk_dead_and_one_that_works_on_it_is_told() {
+async fn foreign_mount_namespace_blocks_revival_only_if_it_uses_the_disk() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -96,10 +98,10 @@ async fn a_container_that_starts_during_a_run_keeps_no_disk_dead_and_one_that_wo
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
 }
 
-/// Appends as a log does, and says which record is the last that the disk called durable, until the disk fails.
+/// Appends and syncs records until the disk fails, and publishes the number of the last synced one.
 fn append_until_it_fails(path: &Path, durable: &AtomicU64) {
     let file = File::create(path).unwrap();
-    // As a database does with its log: room is there, and the size grows with each record.
+    // Preallocate as a database does for its log. The file size still grows with each record.
     fallocate(&file, FallocateFlags::FALLOC_FL_KEEP_SIZE, 0, RECORDS_ROOM).unwrap();
     for nth in 1_u64.. {
         if file.write_all_at(&record(nth), (nth - 1) * RECORD_BYTES).and_then(|()| file.sync_data()).is_err() {
@@ -116,10 +118,10 @@ fn record(nth: u64) -> Vec<u8> {
     nth.to_le_bytes().repeat(RECORD_BYTES as usize / 8)
 }
 
-/// Linux tells a sync that is under way while a file system is shut down without flushing that it succeeded, in about one of eight
-/// tries. A drill that did so lost what nodes had acknowledged.
+/// If a file system is shut down without flushing, Linux reports a sync in flight as successful
+/// about one time in eight. A fault that allowed this would lose acknowledged writes.
 #[tokio::test]
-async fn what_a_failing_disk_called_durable_is_there_when_it_is_mounted_again() {
+async fn synced_records_survive_a_disk_failure() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -151,7 +153,7 @@ async fn what_a_failing_disk_called_durable_is_there_when_it_is_mounted_again() 
 }
 
 #[tokio::test]
-async fn a_disk_that_somebody_uses_keeps_no_other_from_being_unmounted() {
+async fn busy_disk_does_not_block_unmounting_the_others() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -160,14 +162,14 @@ async fn a_disk_that_somebody_uses_keeps_no_other_from_being_unmounted() {
     let run = folder.path().join("run");
     let _healed = HealedAtTheEnd(run.clone());
     let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let somebody = File::create(disk(cluster.node(1)).at().join("file")).unwrap();
+    let open_file = File::create(disk(cluster.node(1)).at().join("file")).unwrap();
     cluster.release_disks();
     let mounted: Vec<bool> = cluster.nodes().iter().map(|node| disk(node).is_mounted()).collect();
-    drop(somebody);
+    drop(open_file);
     assert_eq!(mounted, [true, false, false]);
     assert_eq!(
         heal(&run, Duration::ZERO, &Confirmed::default()).unwrap().left,
         Vec::<String>::new(),
-        "who used it for a moment does no harm"
+        "heal unmounts the disk once the file is closed"
     );
 }

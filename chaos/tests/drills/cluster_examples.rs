@@ -1,4 +1,4 @@
-//! What takes a fault back in `clusters/`, run against stand-ins for the programs that it calls: no real one is on its path.
+//! The undo commands of the examples in `clusters/`, run with only stub programs on their path.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
@@ -12,7 +12,8 @@ const EXAMPLES: [&str; 3] = [
     include_str!("../../clusters/kubectl.toml"),
 ];
 
-/// The fault is on while there is a file `on`. `FAILS`: `all`, or only the `undo`.
+/// The fault is active while the file `on` exists. `FAILS` selects what fails: `all`, or only the
+/// `undo`.
 const STAND_IN: &str = r#"#!/bin/sh
 case "${0##*/} $*" in
     ssh*) exec sh -c "$4" ;;
@@ -43,7 +44,7 @@ fn install_stand_ins(folder: &Path) {
 }
 
 #[test]
-fn what_takes_a_fault_back_can_be_run_twice_and_hides_no_failure() {
+fn undo_commands_are_idempotent_and_report_failure() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path();

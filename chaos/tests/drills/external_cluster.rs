@@ -1,4 +1,4 @@
-//! Drills against three real nodes that the tool did not start, by commands that act on processes of this machine.
+//! Drills of an external cluster: three real local nodes, which the tool controls through commands.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -84,7 +84,7 @@ election_timeout_min = "400ms"
 election_timeout_max = "800ms"
 "#;
 
-/// What an operator would write down: `sh control kill 2`.
+/// An operator's control script, called as `sh control kill 2`.
 const CONTROL: &str = r#"
 cd "$(dirname "$0")"
 case $1 in
@@ -99,7 +99,7 @@ case $1 in
 esac
 "#;
 
-/// Three nodes that nobody but the test starts; killed at its end.
+/// Three nodes that the test starts itself, and kills at its end.
 struct Found {
     root: PathBuf,
     _relays: Relays,
@@ -167,7 +167,7 @@ impl Found {
         assert!(status.success(), "{what} {node}");
     }
 
-    /// Of the process, as proc(5) has it; Z: it ended.
+    /// The process state, as in proc(5). `Z` means that it has exited.
     fn state(&self, node: u16) -> char {
         let pid = std::fs::read_to_string(self.root.join(format!("node-{node}.pid"))).unwrap();
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
@@ -212,7 +212,7 @@ impl Drop for Found {
     }
 }
 
-/// Below the range from which the system takes ports for outgoing connections: they stay free while a node is down.
+/// Picks ports below the ephemeral range, so that they stay free while a node is down.
 fn free_ports() -> Vec<u16> {
     /// No port is handed out twice in this process, whose tests run concurrently.
     static TRIED: AtomicU16 = AtomicU16::new(0);
@@ -228,13 +228,13 @@ fn text(output: &Output) -> String {
 }
 
 #[test]
-fn a_cluster_that_runs_already_is_drilled_by_commands_and_runs_on() {
+fn external_cluster_is_drilled_and_keeps_running() {
     let _machine = shared();
     let found = Found::start();
     let output = found.run(["6s", "2s"], "run").output().unwrap();
     let run = found.root.join("run");
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
-    assert!(found.runs(), "its nodes are nobody's to stop");
+    assert!(found.runs(), "the tool leaves external nodes running");
 
     let verdict: serde_json::Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "pause-leader": 1}));
@@ -259,15 +259,15 @@ fn a_cluster_that_runs_already_is_drilled_by_commands_and_runs_on() {
 
     let again = found.run(["6s", "2s"], "again").output().unwrap();
     assert_eq!(again.status.code(), Some(3), "{}", text(&again));
-    assert!(text(&again).contains("series EM1 of the scenario is there already: the judge needs the whole history"));
+    assert!(text(&again).contains("series EM1 of the scenario already exists: the checker needs the whole history"));
     assert!(found.runs());
 }
 
 #[test]
-fn a_leader_is_cut_off_by_commands_and_each_of_its_links_is_healed() {
+fn commands_isolate_the_leader_and_heal_every_link() {
     let _machine = shared();
     let found = Found::start();
-    // The cut is required: the run holds only if the nodes felt it.
+    // The partition is required, so the run passes only if it took effect.
     let scenario = SHORT.replace("FAULTS", "7s").replace("PAUSE", "3s").replace("pause-leader", "isolate-leader");
     let output = found.run_scenario(&scenario, "run").output().unwrap();
     let run = found.root.join("run");
@@ -278,9 +278,9 @@ fn a_leader_is_cut_off_by_commands_and_each_of_its_links_is_healed() {
     assert!(found.runs() && left(&run).unwrap().is_empty());
 }
 
-/// With both hands dead, and with the tool's alone.
+/// Kills the tool with its watchdog, and then the tool alone.
 #[test]
-fn a_node_that_a_killed_tool_left_paused_is_resumed_by_its_watchdog_or_by_heal() {
+fn watchdog_or_heal_resumes_a_paused_external_node() {
     let _machine = shared();
     for has_watchdog in [false, true] {
         let found = Found::start();

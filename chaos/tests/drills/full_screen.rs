@@ -1,4 +1,4 @@
-//! The full-screen view on a real terminal, which `script` (util-linux) makes.
+//! The full-screen view, on a pseudo-terminal that `script` (util-linux) provides.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -8,15 +8,16 @@ use std::process::{Command, Stdio};
 
 use crate::support::{Killed, TOOL, shared, until};
 
-/// No nodes: one never answers, and ends with its standard input; the other ends when the key was typed.
+/// Stub nodes. The first never responds, and exits when its standard input closes. The second exits
+/// once the key was typed.
 const SILENT: &str = "#!/bin/sh\nexec cat\n";
 const ENDS: &str = "#!/bin/sh\nuntil [ -e \"${0%/*}/typed\" ]; do sleep 0.01; done\nexit 1\n";
-/// What xterm and its kin take for: the other screen, and back.
+/// The xterm sequences that enter and leave the alternate screen.
 const ENTER: &str = "\x1b[?1049h";
 const LEAVE: &str = "\x1b[?1049l";
 
-/// The terminal's modes before and after the tool; the shell outlives the signal that the terminal's whole group gets. Nothing in
-/// it has a quote.
+/// Records the terminal's modes before and after the tool. The shell survives the signal to the
+/// process group. The script contains no quotes.
 const IN_TERMINAL: &str = "trap : INT; stty rows 24 cols 80; stty -a > before; $TOOL run clean --seed 1 --out run \
      --node-binary ./node $FLAGS; echo code $?; stty -a > after";
 
@@ -29,7 +30,7 @@ fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
     let node = folder.join("node");
     std::fs::write(&node, program).unwrap();
     std::fs::set_permissions(&node, std::fs::Permissions::from_mode(0o755)).unwrap();
-    // Under nohup the terminal's end would be nothing to it, and that is as it should be.
+    // Reset SIGHUP, which the tool would rightly ignore under nohup.
     let mut command = Command::new("env");
     command
         .args(["--default-signal=HUP", "script", "--quiet", "--flush", "--command", IN_TERMINAL, "/dev/null"])
@@ -38,7 +39,7 @@ fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
     Killed::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
 }
 
-/// Runs the tool in a terminal, types the key when that is shown, and waits for the end.
+/// Runs the tool in a terminal, types `key` once `shown` appears, and waits for the tool to exit.
 fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str, &[u8])) -> Seen {
     let mut script = terminal(folder, program, flags);
     let (mut keys, mut screen) = (script.stdin.take().unwrap(), script.stdout.take().unwrap());
@@ -67,11 +68,11 @@ fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str,
 }
 
 #[test]
-fn q_and_ctrl_c_end_the_run_and_leave_the_terminal_as_it_was() {
+fn q_and_ctrl_c_end_the_run_and_restore_the_terminal() {
     let _machine = shared();
     for key in [&b"q"[..], b"\x03"] {
         let folder = tempfile::tempdir().unwrap();
-        // The last panel: the picture is whole.
+        // The footer is drawn last, so the picture is complete.
         let Seen { screen, modes } = in_a_terminal(folder.path(), SILENT, "", ("ends the run", key));
         let (before, rest) = screen.split_once(ENTER).expect("the view begins");
         let (view, after) = rest.split_once(LEAVE).expect("the view ends");
@@ -84,7 +85,7 @@ fn q_and_ctrl_c_end_the_run_and_leave_the_terminal_as_it_was() {
 }
 
 #[test]
-fn a_terminal_that_goes_interrupts_the_run() {
+fn closed_terminal_interrupts_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let mut script = terminal(folder.path(), SILENT, "");
@@ -104,10 +105,10 @@ fn a_terminal_that_goes_interrupts_the_run() {
 }
 
 #[test]
-fn a_run_that_fails_says_so_on_the_terminals_own_screen() {
+fn error_is_printed_on_the_normal_screen() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    // A key that is none of the view's.
+    // The view ignores this key.
     let Seen { screen, modes } = in_a_terminal(folder.path(), ENDS, "", ("ends the run", b"x"));
     let (_, after) = screen.split_once(LEAVE).expect("the view ends");
     assert!(after.contains("forming the cluster") && after.contains("code 3"), "{screen}");
@@ -115,7 +116,7 @@ fn a_run_that_fails_says_so_on_the_terminals_own_screen() {
 }
 
 #[test]
-fn with_plain_there_is_no_view() {
+fn plain_flag_disables_the_view() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let Seen { screen, modes } = in_a_terminal(folder.path(), SILENT, "--plain", ("run run:", b"\x03"));

@@ -90,7 +90,7 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
 }
 
 #[test]
-fn archive_is_complete_and_runs_the_demo_and_a_drill_from_an_empty_folder() {
+fn archive_is_complete_and_runs_demo_and_drill() {
     let _machine = exclusive();
     let (scratch, empty) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let prefix = install(scratch.path());

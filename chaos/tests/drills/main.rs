@@ -1,4 +1,4 @@
-//! The drill tool at work, with real processes, disks, networks and control groups.
+//! End-to-end tests of the drill tool, with real processes, disks, networks and control groups.
 //!
 //! The tests need the `stampede` program next to the tool, where `make test` builds it. Each one
 //! starts by taking `support::shared` or `support::exclusive`.

@@ -1,7 +1,7 @@
-//! The network back ends with namespaces, with real kernels on both ends of each link: what passes, what does not, and that nothing
-//! of them stays.
+//! The namespace-based network back ends, with a real kernel at both ends of each link.
 //!
-//! They need root, TUN and nftables. Where there are none they say so, and show nothing.
+//! The tests cover delivery, loss and clean-up. They need root, TUN and nftables, and report that
+//! they were skipped without them.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -21,7 +21,7 @@ use crate::support::{HANG_TIMEOUT, Killed, drill_links, exclusive, shared};
 
 const PORT: u16 = 7_701;
 
-/// Of those that this machine has.
+/// Runs a test with each of these back ends that the machine supports.
 fn with_each(back_ends: &[BackEnd], show: impl AsyncFn(BackEnd)) {
     for back_end in back_ends.iter().filter(|back_end| has_network(**back_end)) {
         tokio::runtime::Runtime::new().unwrap().block_on(show(*back_end));
@@ -83,7 +83,7 @@ fn impaired(loss: &str, corrupt: &str) -> Passage {
     Passage::Impaired(Impairment { delay, loss, corrupt, reorder: some, duplicate: some, ..Default::default() })
 }
 
-/// No two parts of it are the same.
+/// Test data in which no two parts are equal.
 fn text(bytes: usize) -> Vec<u8> {
     (0_u32..).flat_map(u32::to_be_bytes).take(bytes).collect()
 }
@@ -109,7 +109,8 @@ async fn send_over_bad_links(passage: Passage, hit: Hit) {
     assert_eq!(refused > 0, hit == Hit::Corrupted, "{refused} packets were refused for what is in them");
 }
 
-/// Of TCP, that this namespace's kernel has seen (`/proc/net/snmp`: a line of names, and one of numbers).
+/// The TCP checksum errors of this namespace. `/proc/net/snmp` has a line of names and a line of
+/// values.
 fn bad_checksums() -> u64 {
     let table = std::fs::read_to_string("/proc/thread-self/net/snmp").unwrap();
     let mut lines = table.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
@@ -118,19 +119,19 @@ fn bad_checksums() -> u64 {
 }
 
 #[test]
-fn what_is_sent_over_links_that_lose_a_fifth_arrives_whole() {
+fn tcp_data_survives_20_percent_loss() {
     let _machine = shared();
     with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("20%", "0%"), Hit::Lost).await);
 }
 
 #[test]
-fn what_is_changed_on_its_way_is_refused_and_sent_again() {
+fn corrupted_packets_are_rejected_and_retransmitted() {
     let _machine = shared();
     with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("0%", "20%"), Hit::Corrupted).await);
 }
 
 #[test]
-fn a_cut_of_one_way_loses_what_is_sent_and_lets_the_other_pass() {
+fn one_way_cut_drops_only_that_direction() {
     let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
         let (_run, network) = make(back_end);
@@ -156,7 +157,7 @@ fn a_cut_of_one_way_loses_what_is_sent_and_lets_the_other_pass() {
 }
 
 #[test]
-fn two_drills_at_once_do_not_meet_and_nobody_outside_reaches_their_nodes() {
+fn concurrent_drills_have_separate_networks() {
     let _machine = shared();
     with_each(&[BackEnd::Switch, BackEnd::Nftables], async |back_end| {
         let ((_run, network), (_other_run, other)) = (make(back_end), make(back_end));
@@ -187,7 +188,7 @@ fn held() -> Vec<String> {
 }
 
 #[test]
-fn who_is_still_in_a_namespace_is_found_and_afterwards_all_is_gone() {
+fn scan_finds_process_in_namespace_and_release_frees_everything() {
     let _machine = exclusive();
     for back_end in [BackEnd::Switch, BackEnd::Nftables] {
         if !has_network(back_end) {

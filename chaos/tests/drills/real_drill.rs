@@ -1,5 +1,6 @@
-//! Real drills, with real nodes: what a run ends with, and that nothing of it is left however it ends. What one says of time decides
-//! nothing (`support::verdict`).
+//! Drills with real nodes: their exit codes, and that they leave nothing behind however they end.
+//!
+//! Timing objectives do not decide these tests; see `support::verdict`.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};
@@ -18,7 +19,7 @@ use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
 use crate::support::{Killed, TOOL, exclusive, node_program, shared, until, verdict};
 
-/// Seven seconds of light traffic; one leader killed, one stopped in order.
+/// Seven seconds of light traffic; one leader is killed, and one is stopped gracefully.
 const SHORT: &str = r#"
 name = "short"
 hypothesis = "a short drill holds"
@@ -88,7 +89,7 @@ p99_floor = "500ms"
 whole_again = "1s"
 "#;
 
-/// As `SHORT`, with buyers and a leader that stands still for longer than they wait: in the way of each failure of September 2024.
+/// `SHORT` with the traffic and the long leader pause that provoke each failure of September 2024.
 fn provoking() -> String {
     let pause = "[[faults.at]]\nkind = \"pause-leader\"\nat = \"4500ms\"\nlasts = \"2s\"\n\n[required]\npause-leader = 1";
     let shares = "[traffic.shares]\ndouble_payment = \"10%\"\nstamp = \"90%\"\nsettle_refund = \"80%\"";
@@ -100,7 +101,7 @@ fn provoking() -> String {
         .replace("[required]", pause)
 }
 
-/// A drill that is running. Without its tool every node ends by itself.
+/// A running drill. Its nodes exit when the tool does.
 struct Drill {
     tool: Killed,
     stderr: BufReader<std::process::ChildStderr>,
@@ -130,7 +131,7 @@ impl Drill {
         Self { tool, stderr, run, _folder: folder }
     }
 
-    /// Waits for its end, when it must have held: what it printed.
+    /// Waits for the drill to end, asserts that safety held, and returns its standard output.
     fn has_held(&mut self) -> String {
         let (mut said, mut printed) = (String::new(), String::new());
         self.stderr.read_to_string(&mut said).unwrap();
@@ -164,7 +165,7 @@ impl Drill {
     /// Every process that the history says was started.
     fn node_pids(&self) -> Vec<i32> {
         let records = HistoryReader::open(&self.run.join("history.bin")).unwrap();
-        // The end may still be on its way.
+        // The last record may be incomplete.
         let pids: Vec<i32> = records
             .map_while(Result::ok)
             .filter_map(|record| match record {
@@ -181,7 +182,7 @@ impl Drill {
     }
 }
 
-/// A process that waits to be reaped by whoever inherited it is gone too.
+/// A zombie that its new parent has not yet reaped counts as gone.
 fn is_gone(pid: i32) -> bool {
     let is_dead = |stat: String| stat.rsplit(") ").next().is_some_and(|state| state.starts_with('Z'));
     kill(Pid::from_raw(pid), None) == Err(Errno::ESRCH)
@@ -189,7 +190,7 @@ fn is_gone(pid: i32) -> bool {
 }
 
 #[test]
-fn a_short_drill_holds_and_leaves_a_verdict_that_recheck_repeats_and_nothing_else() {
+fn short_drill_holds_and_recheck_agrees() {
     let _machine = shared();
     let mut drill = Drill::start(SHORT);
     let printed = drill.has_held();
@@ -231,9 +232,9 @@ fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
     assert_eq!(verdict(), first);
 }
 
-/// With an orderly stop of the leader after it, so that the new member's vote counts.
+/// The leader is stopped afterwards, so that the new member's vote counts.
 #[test]
-fn a_follower_that_lost_its_disk_ends_the_drill_as_another_member_with_a_vote() {
+fn wiped_follower_rejoins_as_a_new_voter() {
     let _machine = shared();
     let longer = SHORT.replace("faults = \"5s\"", "faults = \"10s\"").replace("at = \"2500ms\"", "at = \"7s\"");
     let mut drill = Drill::start(&longer.replace("kill-leader", "lose-disk-follower"));
@@ -254,7 +255,7 @@ fn a_follower_that_lost_its_disk_ends_the_drill_as_another_member_with_a_vote() 
 }
 
 #[test]
-fn a_drill_is_in_the_way_of_each_failure_of_2024_and_none_happens() {
+fn failures_of_2024_are_provoked_and_do_not_recur() {
     let _machine = shared();
     let mut drill = Drill::start(&provoking());
     drill.has_held();
@@ -270,12 +271,13 @@ fn a_drill_is_in_the_way_of_each_failure_of_2024_and_none_happens() {
 
 /// One fault lasts for several scrapes, the other hardly for one.
 #[test]
-fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark() {
+fn prometheus_sees_the_faults_that_dashboards_mark() {
     let _machine = shared();
     let port = prometheus::free_port();
     let Some(prometheus) = Prometheus::start(port) else { return };
     prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
-    // Time for Prometheus to begin: what had fired when it first looked is no increase to it.
+    // Give Prometheus time to start: it sees no increase for a fault that fired before its first
+    // scrape.
     let unhurried =
         SHORT.replace("warm_up = \"1s\"", "warm_up = \"8s\"").replacen("lasts = \"200ms\"", "lasts = \"1500ms\"", 1);
     let mut drill = Drill::start_with(&unhurried, &["--metrics", &format!("127.0.0.1:{port}")]);
@@ -298,7 +300,7 @@ fn a_prometheus_that_scrapes_the_tool_sees_the_faults_that_the_dashboards_mark()
 }
 
 #[test]
-fn an_interrupted_drill_ends_with_130_and_leaves_no_process() {
+fn interrupt_exits_130_and_leaves_no_process() {
     let _machine = shared();
     let mut drill = Drill::start(SHORT);
     drill.wait_for_phase("faults");
@@ -309,7 +311,7 @@ fn an_interrupted_drill_ends_with_130_and_leaves_no_process() {
 }
 
 #[test]
-fn the_nodes_of_a_drill_that_was_killed_do_not_outlive_it() {
+fn nodes_exit_when_the_tool_is_killed() {
     let _machine = shared();
     let mut drill = Drill::start(SHORT);
     drill.wait_for_phase("faults");
@@ -320,7 +322,7 @@ fn the_nodes_of_a_drill_that_was_killed_do_not_outlive_it() {
 }
 
 #[test]
-fn a_guard_that_trips_ends_the_drill_with_4_and_leaves_no_process() {
+fn tripped_guard_exits_4_and_leaves_no_process() {
     let _machine = shared();
     let mut drill = Drill::start(&format!("{SHORT}\n[guards]\ndisk = \"1KiB\"\n"));
     let mut said = String::new();
@@ -330,9 +332,9 @@ fn a_guard_that_trips_ends_the_drill_with_4_and_leaves_no_process() {
 }
 
 #[test]
-fn money_that_stays_at_risk_ends_the_drill_with_4() {
+fn money_at_risk_guard_exits_4() {
     let _machine = shared();
-    // Nobody pays second payments back; and the guard has time, however slow the machine.
+    // No clerk refunds the double payments, and the guard has enough time on any machine.
     let owing = SHORT.replace("cancel = \"4%\"", "double_payment = \"50%\"").replace("faults = \"5s\"", "faults = \"60s\"");
     let mut drill = Drill::start(&format!("{owing}\n[guards]\nmoney_at_risk = {{ above_idr = 10000, lasts = \"500ms\" }}\n"));
     let mut said = String::new();
@@ -344,7 +346,7 @@ fn money_that_stays_at_risk_ends_the_drill_with_4() {
 }
 
 #[test]
-fn a_fault_that_would_leave_no_majority_is_not_fired_and_ends_the_drill_with_4() {
+fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
     let _machine = shared();
     let mut drill = Drill::start(&format!("{}\n[guards]\nquorum_margin = 0\n", SHORT.replace("kill-leader", "kill-all")));
     let mut said = String::new();
@@ -359,7 +361,7 @@ fn a_fault_that_would_leave_no_majority_is_not_fired_and_ends_the_drill_with_4()
 }
 
 #[test]
-fn a_fault_that_the_tool_cannot_carry_out_ends_the_drill_with_3_and_blames_nobody() {
+fn failed_injection_exits_3_without_a_verdict() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -374,10 +376,10 @@ fn a_fault_that_the_tool_cannot_carry_out_ends_the_drill_with_3_and_blames_nobod
         }
     };
     until_mounted([2, 3], true);
-    // Somebody looks at a file of the first node: after the cut its disk cannot be unmounted.
+    // An open file on the first node's disk keeps it from being unmounted after the power cut.
     let looked_at = std::fs::File::create(nodes.join("node-1/disk/looked-at")).unwrap();
     until_mounted([2, 3], false);
-    // The run is given up, and taking back what it left is tried again.
+    // The run is aborted, and its clean-up is retried.
     drop(looked_at);
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
@@ -388,7 +390,7 @@ fn a_fault_that_the_tool_cannot_carry_out_ends_the_drill_with_3_and_blames_nobod
 }
 
 #[test]
-fn an_interrupted_hunt_for_planted_bugs_ends_with_130() {
+fn interrupted_planted_bugs_exits_130() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(TOOL);

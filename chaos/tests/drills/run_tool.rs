@@ -22,7 +22,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_scenario_that_is_not_there_or_not_valid_is_a_usage_error() {
+fn missing_or_invalid_scenario_is_a_usage_error() {
     let _machine = shared();
     let output = tool(&["plan", "no-such-scenario"]);
     assert_eq!(output.status.code(), Some(64));
@@ -46,7 +46,7 @@ fn help_lists_the_exit_codes() {
 }
 
 #[test]
-fn two_plans_of_one_seed_are_the_same() {
+fn plan_is_deterministic_for_a_seed() {
     let _machine = shared();
     let plan = |seed| text(&tool(&["plan", "casn2024-leader-kill", "--seed", seed]).stdout);
     assert_eq!(plan("7"), plan("7"));
@@ -54,21 +54,21 @@ fn two_plans_of_one_seed_are_the_same() {
 }
 
 #[test]
-fn a_node_that_does_not_start_is_the_surroundings_failure_and_not_the_systems() {
+fn node_that_does_not_start_is_a_tool_failure() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
-    // A program that ends at once, whatever it is asked.
+    // This program exits at once, whatever its arguments.
     let output = tool(&["run", "clean", "--seed", "1", "--out", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
     assert_eq!(output.status.code(), Some(3), "{}", text(&output.stderr));
     assert!(text(&output.stderr).contains("forming the cluster"), "{}", text(&output.stderr));
     assert!(out.join("run.json").is_file(), "the plan is kept before anything is started");
     let said = text(&output.stdout);
-    assert_eq!(said.lines().last(), Some("exit    3 (the tool or its surroundings failed)"), "whatever make makes of it");
+    assert_eq!(said.lines().last(), Some("exit    3 (the tool or its environment failed)"), "make hides the exit code");
 }
 
 #[test]
-fn only_a_run_that_broke_an_invariant_can_be_shrunk() {
+fn shrink_requires_a_violated_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
@@ -76,13 +76,13 @@ fn only_a_run_that_broke_an_invariant_can_be_shrunk() {
     assert_eq!(failed.status.code(), Some(3));
     let output = tool(&["shrink", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
     assert_eq!(output.status.code(), Some(64), "{}", text(&output.stdout));
-    assert!(text(&output.stderr).contains("only a run that broke an invariant (1)"), "{}", text(&output.stderr));
+    assert!(text(&output.stderr).contains("only a run that violated an invariant (1)"), "{}", text(&output.stderr));
     assert_eq!(tool(&["shrink", folder.path().to_str().unwrap()]).status.code(), Some(64), "it is no run's");
     assert_eq!(tool(&["shrink", out.to_str().unwrap(), "--repeat", "0"]).status.code(), Some(64));
 }
 
 #[test]
-fn a_fault_that_a_cluster_has_no_command_for_is_refused_before_the_run() {
+fn unsupported_fault_is_rejected_before_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (file, out) = (folder.path().join("cluster.toml"), folder.path().join("run"));
@@ -97,7 +97,7 @@ fn a_fault_that_a_cluster_has_no_command_for_is_refused_before_the_run() {
     let silent = example.replace("pause = [", "# pause = [").replace("resume = [", "# resume = [");
     for (file, scenario, code, told) in [
         (silent.as_str(), "pause-leader", 2, "this cluster file has no command for pause and resume"),
-        (example, "power-cut", 2, "can be done only to nodes that the tool starts itself"),
+        (example, "power-cut", 2, "is supported only on nodes that the tool starts itself"),
         (&example.replace("pause = [", "paws = ["), "pause-leader", 64, "paws"),
     ] {
         let output = run(file, scenario);
@@ -107,7 +107,7 @@ fn a_fault_that_a_cluster_has_no_command_for_is_refused_before_the_run() {
     }
 }
 
-/// A cluster of one program that is no node and ignores SIGTERM, started; it lives in the folder.
+/// Starts a cluster of one stub node that ignores SIGTERM, in `folder`.
 async fn a_deaf_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
     let (_, text) = Scenario::load("clean").unwrap();
     let scenario = Scenario::parse(&text.replace("nodes = 3", "nodes = 1")).unwrap();
@@ -119,7 +119,7 @@ async fn a_deaf_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
 }
 
 #[test]
-fn a_cancelled_job_and_a_terminal_that_goes_interrupt_a_run_as_ctrl_c_does() {
+fn sigterm_and_sighup_interrupt_a_run() {
     let _machine = shared();
     for signal in [Signal::SIGTERM, Signal::SIGHUP] {
         let folder = tempfile::tempdir().unwrap();
@@ -131,7 +131,7 @@ fn a_cancelled_job_and_a_terminal_that_goes_interrupt_a_run_as_ctrl_c_does() {
             .arg("--node-binary")
             .arg(stub_node::program(folder.path()));
         let mut tool = Killed::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
-        // Then it has begun, and its nodes never answer.
+        // With a watchdog the run has begun, and its nodes never respond.
         until("the run has a watchdog", || {
             assert!(tool.try_wait().unwrap().is_none(), "it ended by itself");
             watchdog_of(&run).is_some()
@@ -141,7 +141,8 @@ fn a_cancelled_job_and_a_terminal_that_goes_interrupt_a_run_as_ctrl_c_does() {
     }
 }
 
-/// A run whose nodes are up and never answer, begun in `folder` by names that start there; and the nodes' processes, in their order.
+/// Starts a run of stub nodes in `folder`, with relative paths. Returns the tool and the node
+/// processes, in order.
 fn a_deaf_run(folder: &Path) -> (Killed, Vec<Identity>) {
     stub_node::program(folder);
     let mut command = Command::new(TOOL);
@@ -165,7 +166,7 @@ fn works_in(process: &Identity) -> PathBuf {
 }
 
 #[test]
-fn nodes_work_in_the_runs_folder_wherever_the_tool_was_started() {
+fn nodes_run_in_the_run_folder() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (mut tool, nodes) = a_deaf_run(folder.path());
@@ -176,15 +177,16 @@ fn nodes_work_in_the_runs_folder_wherever_the_tool_was_started() {
     assert_eq!(at, [1, 2, 3].map(|node| there.join(format!("node-{node}"))));
 }
 
-/// A new node is in the tool's process group until it has one of its own: the signal to that group is then its end, too.
+/// A new node is in the tool's process group until it creates its own, so a signal to that group
+/// kills it too.
 #[test]
-fn a_node_that_dies_of_what_interrupts_the_tool_and_is_noticed_first_does_not_fail_the_run() {
+fn node_killed_by_the_interrupt_does_not_fail_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (mut tool, nodes) = a_deaf_run(folder.path());
     kill(Pid::from_raw(nodes[0].pid as i32), Signal::SIGHUP).unwrap();
     while lives(&nodes[1]) {
-        // It is killed when the run is given up.
+        // The tool kills this node when it aborts the run.
         std::thread::yield_now();
     }
     kill(Pid::from_raw(tool.id() as i32), Signal::SIGHUP).unwrap();
@@ -192,7 +194,7 @@ fn a_node_that_dies_of_what_interrupts_the_tool_and_is_noticed_first_does_not_fa
 }
 
 #[tokio::test]
-async fn a_node_that_does_not_stop_is_killed_and_told() {
+async fn node_that_ignores_sigterm_is_killed_and_reported() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (cluster, _writer) = a_deaf_cluster(folder.path()).await;
@@ -204,12 +206,13 @@ async fn a_node_that_does_not_stop_is_killed_and_told() {
 }
 
 #[tokio::test]
-async fn a_cluster_has_a_watchdog_as_long_as_it_lives() {
+async fn watchdog_lives_as_long_as_the_cluster() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let (cluster, _writer) = a_deaf_cluster(folder.path()).await;
     let run = folder.path().join("run").canonicalize().unwrap();
-    // As long as the same program takes to start and end: one whose pipe is closed would be gone.
+    // Wait as long as the same program takes to start and exit. A watchdog with a closed pipe would
+    // be gone by then.
     tool(&["--help"]);
     assert!(watchdog_of(&run).is_some());
     assert!(cluster.node(1).is_running(), "and it leaves the nodes alone");

@@ -1,5 +1,6 @@
-//! One short drill for each way of hurting a node that no other test covers, and the `suite`
-//! command. `make drills` runs the full scenarios, with several seeds.
+//! Short drills for the faults that no other test covers, and for the `suite` command.
+//!
+//! `make drills` runs the full scenarios, with several seeds.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -79,7 +80,7 @@ fn drill(length: &str, faults: &str) -> (Evidence, PathBuf) {
 }
 
 #[test]
-fn a_leader_killed_during_its_hand_over_loses_nothing() {
+fn kill_during_leadership_transfer_loses_nothing() {
     let _machine = shared();
     // A kill can come too late to interrupt the hand-over, so there are several.
     let faults = r#"
@@ -97,7 +98,7 @@ fn a_leader_killed_during_its_hand_over_loses_nothing() {
 }
 
 #[test]
-fn a_power_cut_of_all_nodes_the_leader_or_a_follower_loses_nothing() {
+fn power_cuts_lose_nothing() {
     let _machine = shared();
     if !has_disks() {
         return;
@@ -118,7 +119,7 @@ fn a_power_cut_of_all_nodes_the_leader_or_a_follower_loses_nothing() {
 }
 
 #[test]
-fn a_node_killed_for_its_memory_loses_nothing() {
+fn out_of_memory_kill_loses_nothing() {
     let _machine = shared();
     if !has_groups() {
         return;
@@ -137,7 +138,7 @@ fn a_node_killed_for_its_memory_loses_nothing() {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_one_way_is_replaced_before_the_heal() {
+fn one_way_isolated_leader_is_replaced_before_the_heal() {
     let _machine = shared();
     // A deaf leader still sends heartbeats. It pauses them for 1.6 s in every 3.2 s, just long enough
     // for one election, so a split vote or a late timer costs a whole cycle. The cut lasts for seven.
@@ -153,12 +154,12 @@ fn a_leader_that_is_cut_off_one_way_is_replaced_before_the_heal() {
     "#;
     let (_folder, run) = drill("33s", faults);
     for kind in ["mute-leader", "deafen-leader"] {
-        assert!(gave_way(kind, history(&run)), "no leader gave way during {kind}");
+        assert!(gave_way(kind, history(&run)), "the leader was not replaced during {kind}");
     }
 }
 
 #[test]
-fn the_suite_runs_the_scenario_that_it_is_given() {
+fn suite_runs_the_named_scenario() {
     // The suite runs built-in scenarios only, and even the shortest loads unoptimised nodes fully.
     let _machine = exclusive();
     run_safely(None, &["suite", "clean", "--seeds", "1", "--jobs", "1"]);
@@ -168,7 +169,8 @@ fn history(run: &Path) -> impl Iterator<Item = Record> {
     HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 
-/// By the order of the records alone.
+/// Whether another node led in a later term during the fault, going only by the order of the
+/// records.
 fn gave_way(kind: &str, history: impl Iterator<Item = Record>) -> bool {
     let mut cut = None;
     for record in history {
@@ -189,7 +191,7 @@ fn gave_way(kind: &str, history: impl Iterator<Item = Record>) -> bool {
 }
 
 #[test]
-fn a_leader_gave_way_only_if_another_led_in_a_later_term_before_the_heal() {
+fn replacement_needs_another_leader_in_a_later_term() {
     let (kind, role) = ("deafen-leader", NodeRole::Leader);
     let cut = |stage| Record::Fault(FaultEvent { at_ns: 0, fault: 1, stage, kind: kind.into(), node: 1, role, term: 2 });
     let leads = |node, term| Record::Status(Box::new(StatusSample { node, role, term, ..StatusSample::default() }));

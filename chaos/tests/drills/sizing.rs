@@ -1,4 +1,4 @@
-//! `traffic.capacity_share`: a drill measures the cluster, scales its load to the result, and says so.
+//! `traffic.capacity_share`: a drill measures the cluster, scales its load, and reports both rates.
 
 use std::fs;
 use std::process::Command;
@@ -56,7 +56,7 @@ first_success = "1ms"
 "#;
 
 #[test]
-fn load_is_a_share_of_the_measured_capacity_and_objectives_do_not_fail_the_run() {
+fn load_scales_to_capacity_and_missed_objectives_exit_0() {
     let _machine = exclusive();
     node_program();
     let folder = tempfile::tempdir().unwrap();

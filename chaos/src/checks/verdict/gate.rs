@@ -1,16 +1,16 @@
-//! The two verdicts of a run, safety and objectives, and which of them decides the exit code.
+//! The two verdicts of a run, safety and objectives, and their effect on the exit code.
 //!
-//! Safety does not depend on how fast the machine is: nothing was lost, duplicated or wrong, and
+//! Safety does not depend on the machine's speed: nothing was lost, duplicated or wrong, and
 //! service came back. Objectives are the scenario's bounds on recovery time, latency and goodput,
-//! which a correct system can miss on a slow machine. A check counts towards safety unless it says
-//! otherwise (see [`Finding::missed`]), so a new check cannot be left out of the gate by accident.
+//! which a correct system can miss on a slow machine. Each check counts towards safety unless it
+//! opts out (see [`Finding::missed`]), so a new check cannot be left out of the gate by accident.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
 use crate::checks::Finding;
 
-/// Which verdicts decide the exit code.
+/// The verdicts that decide the exit code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum FailOn {
     /// Safety and objectives must both hold.
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn each_kind_of_result_counts_towards_one_verdict_only() {
+    fn each_result_affects_exactly_one_verdict() {
         assert_eq!(both(|_| ()), (Ruling::Held, Objectives::Met));
         assert_eq!(both(|finding| finding.violated(&[], None, String::new)), (Ruling::Violated, Objectives::Met));
         assert_eq!(both(|finding| finding.unsure("a gap")), (Ruling::Inconclusive, Objectives::Met));
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn safety_does_not_hold_when_nothing_was_checked() {
+    fn safety_is_inconclusive_without_findings() {
         assert_eq!(safety(&[]), Ruling::Inconclusive);
     }
 }

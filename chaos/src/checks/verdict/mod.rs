@@ -1,4 +1,4 @@
-//! The verdict of a run: what `verdict.json` says and what the process exits with.
+//! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
 mod gate;
 
@@ -22,23 +22,23 @@ use crate::util::stats::{Spread, float, ms, percent, percentile, tenths};
 
 pub use gate::{FailOn, Objectives};
 
-/// Of `verdict.json`. Fields are only ever added.
+/// Schema version of `verdict.json`. Fields are only ever added.
 pub const VERDICT_SCHEMA: u32 = 1;
 
-/// How the tool ends. Its own failure is never read as the system's.
+/// Exit codes. A failure of the tool is never reported as a failure of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
     Held = 0,
-    /// An invariant was broken.
+    /// An invariant was violated.
     Violated = 1,
-    /// A required fault did not land, an outcome stayed unknown, or evidence is missing.
+    /// A required fault did not take effect, an outcome stayed unknown, or evidence is missing.
     Inconclusive = 2,
-    /// The tool or its surroundings failed.
+    /// The tool or its environment failed.
     ToolFailed = 3,
-    /// Stopped by a guard, and healed.
+    /// A guard stopped the run, which was then cleaned up.
     Guarded = 4,
-    /// Healing left something behind.
+    /// Clean-up left something behind.
     Residue = 5,
     Usage = 64,
     Interrupted = 130,
@@ -56,7 +56,7 @@ impl Exit {
         Self::Interrupted,
     ];
 
-    /// `None`: a code of another version of the tool.
+    /// Returns `None` for a code that this version does not know.
     #[must_use]
     pub fn of(code: u8) -> Option<Self> {
         Self::ALL.into_iter().find(|exit| *exit as u8 == code)
@@ -66,12 +66,12 @@ impl Exit {
     pub const fn meaning(self) -> &'static str {
         match self {
             Self::Held => "held",
-            Self::Violated => "an invariant was broken",
+            Self::Violated => "an invariant was violated",
             Self::Inconclusive => "inconclusive",
-            Self::ToolFailed => "the tool or its surroundings failed",
-            Self::Guarded => "stopped by a guard, healed",
-            Self::Residue => "healing left something behind",
-            Self::Usage => "usage",
+            Self::ToolFailed => "the tool or its environment failed",
+            Self::Guarded => "stopped by a guard, cleaned up",
+            Self::Residue => "clean-up left something behind",
+            Self::Usage => "usage error",
             Self::Interrupted => "interrupted",
         }
     }
@@ -126,63 +126,63 @@ pub struct Verdict {
     pub seed: u64,
     /// Orders whose issue was acknowledged.
     pub orders_issued: u64,
-    /// Those that were issued during the traffic, warm-up and faults, by its length.
+    /// Rate of issued orders over the warm-up and fault phases.
     pub orders_per_s: f64,
     /// `null` if the scenario fixed its rate.
     #[serde(default)]
     pub sizing: Option<Sizing>,
-    /// How often each kind landed.
+    /// Number of faults of each kind that took effect.
     pub faults: BTreeMap<String, u64>,
     pub leader_kills: u64,
-    /// Between acknowledged writes, around each leader kill that left a majority.
+    /// Gaps between acknowledged writes, around each leader kill that left a majority.
     pub write_pause_ms: Pause,
     pub invariants: Vec<Finding>,
-    /// The failures of September 2024, each by its name.
+    /// Results for the failures of September 2024.
     #[serde(default)]
     pub failures_2024: Vec<Failure2024>,
-    /// Of a run with a surge.
+    /// Present for a run with a surge.
     #[serde(default)]
     pub goodput: Option<Goodput>,
-    /// Of a soak: what each node took of the machine.
+    /// Each node's resource use, for a soak run.
     #[serde(default)]
     pub footprints: Vec<Growth>,
     pub calls: Calls,
-    /// Of acknowledged writes, from the time at which they were to be sent.
+    /// Latency of acknowledged writes, measured from their intended send time.
     pub latency_ms: Option<Latency>,
-    /// How long the machine's own disk took to sync a little, beside the nodes: what no system is quicker than.
+    /// Duration of the fsync probe on the machine's disk: a lower bound on write latency.
     #[serde(default)]
     pub machine_sync_ms: Option<Spread>,
-    /// Of the plan, each with its moments.
+    /// Timing of each planned fault.
     #[serde(default)]
     pub fault_times: Vec<FaultTimes>,
     /// `null` if there was no traffic.
     #[serde(default)]
     pub availability: Option<Availability>,
     pub traffic_s: f64,
-    /// From the start of the nodes until the last record, judgement left out.
-    /// Absent in verdicts of older tools.
+    /// Time from the start of the nodes to the last record, without checking. Absent in verdicts of
+    /// older tools.
     #[serde(default)]
     pub run_s: Option<f64>,
-    /// To read the evidence of all calls and judge it, milliseconds; the reports left out.
+    /// Time to read and check the evidence, without writing the reports.
     pub judged_in_ms: u64,
-    /// The same, by what was done.
+    /// The same time, by stage.
     #[serde(default)]
     pub judging_ms: JudgingMs,
-    /// Prints this run again.
+    /// The command that repeats this run.
     pub command: String,
     pub versions: BTreeMap<String, String>,
 }
 
-/// How long the judge took for its parts, milliseconds.
+/// Duration of each stage of the checker, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JudgingMs {
-    /// To read the run's files and sort what is in them.
+    /// Reading and sorting the run's files.
     pub reading: u64,
-    /// To run the model over the log.
+    /// Replaying the log on the model.
     pub replaying: u64,
-    /// To judge the lots.
+    /// Checking the shards.
     pub lots: u64,
-    /// To judge what goes over all calls.
+    /// Running the checks that span all calls.
     pub whole: u64,
 }
 
@@ -190,7 +190,7 @@ pub struct JudgingMs {
 pub struct Pause {
     /// `null` if no pause was counted.
     pub median: Option<f64>,
-    /// As the median.
+    /// `null` if no pause was counted.
     pub max: Option<f64>,
     pub count: u64,
 }
@@ -202,7 +202,7 @@ pub struct Calls {
     pub read: u64,
     pub refused: u64,
     pub not_done: u64,
-    /// When the tool gave them up; some were answered late.
+    /// Calls whose outcome was unknown when the client gave up. Some got a late response.
     pub unknown: u64,
 }
 
@@ -213,19 +213,19 @@ pub struct Latency {
     pub max: f64,
 }
 
-/// During the traffic: while buyers arrived, before and during the faults.
+/// Availability over the warm-up and fault phases.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Availability {
-    /// Of the calls that were sent, retries left out, those that were answered: a refusal is an answer, *not done* and
-    /// *unknown* are none.
+    /// Share of first attempts that got a definite response. A refusal counts; *not done* and
+    /// *unknown* do not.
     pub answered_percent: f64,
     pub seconds: u64,
-    /// In which no write was acknowledged.
+    /// Seconds in which no write was acknowledged.
     pub seconds_without_write: u64,
 }
 
 impl Verdict {
-    /// `judging_ms`: to find what was found.
+    /// Combines the checker's findings with the run's statistics.
     #[must_use]
     pub fn of(
         evidence: &Evidence,
@@ -275,7 +275,7 @@ impl Verdict {
         }
     }
 
-    /// Takes back all that was found, for this one finding.
+    /// Replaces all findings with this one.
     pub fn rest_on(&mut self, finding: Finding) {
         self.invariants = vec![finding];
         self.failures_2024.clear();
@@ -289,7 +289,7 @@ impl Verdict {
         self.verdict.exit()
     }
 
-    /// All that was judged: the invariants, then the failures of September 2024.
+    /// All findings: the invariants, then the failures of September 2024.
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
         all(&self.invariants, &self.failures_2024)
@@ -300,7 +300,7 @@ fn all(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding> {
     invariants.iter().cloned().chain(failures.iter().map(Failure2024::finding)).collect()
 }
 
-/// A violation stands whatever else is missing; *held* needs every check to have been sure.
+/// A violation stands whatever else is missing. The run holds only if every check was conclusive.
 fn judge(findings: &[Finding]) -> Ruling {
     if findings.iter().any(|finding| finding.violations > 0) {
         Ruling::Violated
@@ -311,7 +311,7 @@ fn judge(findings: &[Finding]) -> Ruling {
     }
 }
 
-/// While faults may fire, and before: the settling after the heal does not count.
+/// The warm-up and fault phases, without the traffic after the heal.
 fn traffic(evidence: &Evidence) -> Option<Range<u64>> {
     let start = evidence.phase_start(Phase::WarmUp).or_else(|| evidence.phase_start(Phase::Faults))?;
     Some(start..evidence.phase_start(Phase::Heal)?)
@@ -346,7 +346,7 @@ fn availability(evidence: &Evidence, writes: &[Acknowledged], traffic: &Range<u6
     Some(Availability { answered_percent: percent(answered, sent().count() as u64)?, seconds, seconds_without_write })
 }
 
-/// When the caller still waited for it.
+/// Whether the call got a definite response before its deadline.
 #[must_use]
 pub const fn is_answered(call: &Moment) -> bool {
     !matches!(call.ended, Ended::NotDone | Ended::Unknown)
@@ -384,14 +384,14 @@ mod tests {
     }
 
     #[test]
-    fn a_violation_outranks_a_doubt_and_a_doubt_outranks_the_rest() {
+    fn violated_outranks_inconclusive_outranks_held() {
         assert_eq!(judge(&[finding(0, false), finding(0, false)]), Ruling::Held);
         assert_eq!(judge(&[finding(0, false), finding(0, true)]), Ruling::Inconclusive);
         assert_eq!(judge(&[finding(0, true), finding(1, false)]), Ruling::Violated);
         assert_eq!(judge(&[]), Ruling::Inconclusive);
     }
     #[test]
-    fn a_failure_of_2024_weighs_what_an_invariant_weighs() {
+    fn failure_of_2024_counts_like_an_invariant() {
         let judged = |violations, unsure: &[&str]| {
             let failure = Failure2024 {
                 name: "paid-twice".into(),

@@ -1,7 +1,9 @@
-//! Who judges the judge: builds with a deliberate defect must be found out, and the sound build must be found sound.
+//! The `planted-bugs` command: the checker must find every planted bug, and pass the bug-free
+//! build.
 //!
-//! For each planted bug the scenario that provokes it is run, seed after seed, until the judge says *violated* and names an
-//! invariant that the defect breaks. A bug that no seed shows, or that is found for another reason, is a failure of the drill.
+//! Each bug's scenario runs with one seed after another, until the verdict is *violated* and names
+//! an invariant that this bug violates. The validation fails if no seed exposes a bug, or if a run
+//! fails only for another reason. See `docs/drills/validation.md`.
 
 mod table;
 
@@ -10,6 +12,10 @@ use std::time::Instant;
 
 use anyhow::ensure;
 
+use crate::checks::invariant::Invariant::{
+    DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect,
+    Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, SerialAccounting, UniqueSerials,
+};
 use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::run;
@@ -23,64 +29,124 @@ use table::Row;
 
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
-/// Runs of the sound build.
+/// Runs of the bug-free build.
 pub const CLEAN_RUNS: u64 = 10;
 
-/// A deliberate defect of the system, in a build with its feature `planted-bugs`.
+/// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
     pub number: u8,
     pub what: &'static str,
-    /// Provokes it.
+    /// The scenario that exposes the bug.
     pub scenario: &'static str,
-    /// One of these must be named.
+    /// Ids of the invariants that the bug violates. The checker must report one of them.
     pub breaks: &'static [&'static str],
 }
 
 pub const PLANTED_BUGS: [PlantedBug; 16] = [
-    PlantedBug { number: 1, what: "answers before the commit", scenario: "leader-kill", breaks: &["V1", "V11"] },
+    PlantedBug {
+        number: 1,
+        what: "responds before the commit",
+        scenario: "leader-kill",
+        breaks: &[Durability.id(), Linearizability.id()],
+    },
     PlantedBug {
         number: 2,
-        what: "leaves the serial counter out of snapshots",
+        what: "omits the serial counter from snapshots",
         scenario: "snapshot-churn",
-        breaks: &["V2", "V4", "V13"],
+        breaks: &[UniqueSerials.id(), SerialAccounting.id(), ReplicasAgree.id()],
     },
     PlantedBug {
         number: 3,
         what: "forgets payments on restart",
         scenario: "restart-all",
-        breaks: &["V1", "V7", "V8", "V11", "V13", "V17"],
+        breaks: &[
+            Durability.id(),
+            Reconciliation.id(),
+            Idempotence.id(),
+            Linearizability.id(),
+            ReplicasAgree.id(),
+            Notifications.id(),
+        ],
     },
-    PlantedBug { number: 4, what: "decides refunds beside the log", scenario: "isolate-leader", breaks: &["V5", "V11", "V17"] },
+    PlantedBug {
+        number: 4,
+        what: "decides refunds outside the log",
+        scenario: "isolate-leader",
+        breaks: &[IssuedOrRefunded.id(), Linearizability.id(), Notifications.id()],
+    },
     PlantedBug {
         number: 5,
-        what: "does not sync the log",
+        what: "skips the log fsync",
         scenario: "power-cut",
-        breaks: &["V1", "V8", "V11", "V13", "V16", "V19"],
+        breaks: &[
+            Durability.id(),
+            Idempotence.id(),
+            Linearizability.id(),
+            ReplicasAgree.id(),
+            RaftSafety.id(),
+            DiskFaults.id(),
+        ],
     },
-    PlantedBug { number: 6, what: "does not sync the vote", scenario: "restart-all", breaks: &["V2", "V16"] },
-    PlantedBug { number: 7, what: "reads as a deposed leader", scenario: "isolate-leader", breaks: &["V10", "V11"] },
+    PlantedBug {
+        number: 6,
+        what: "skips the vote fsync",
+        scenario: "restart-all",
+        breaks: &[UniqueSerials.id(), RaftSafety.id()],
+    },
+    PlantedBug {
+        number: 7,
+        what: "serves reads as a deposed leader",
+        scenario: "isolate-leader",
+        breaks: &[Monotonicity.id(), Linearizability.id()],
+    },
     PlantedBug {
         number: 8,
-        what: "hands serials out of a block that no term fences",
+        what: "allocates serials from an unfenced block",
         scenario: "isolate-leader",
-        breaks: &["V2", "V11"],
+        breaks: &[UniqueSerials.id(), Linearizability.id()],
     },
-    PlantedBug { number: 9, what: "lets each node's own clock into apply", scenario: "leader-kill", breaks: &["V13"] },
+    PlantedBug { number: 9, what: "reads the local clock in apply", scenario: "leader-kill", breaks: &[ReplicasAgree.id()] },
     PlantedBug {
         number: 10,
-        what: "writes changes and last-applied apart",
+        what: "writes changes and the applied index separately",
         scenario: "restart-all",
-        breaks: &["V2", "V4", "V6", "V11", "V13"],
+        breaks: &[UniqueSerials.id(), SerialAccounting.id(), MoneyBalances.id(), Linearizability.id(), ReplicasAgree.id()],
     },
-    PlantedBug { number: 11, what: "tells a time-out as a refusal", scenario: "slow-client-deadlines", breaks: &["V9"] },
-    PlantedBug { number: 12, what: "answers a notice 2xx before the commit", scenario: "leader-kill", breaks: &["V17"] },
-    PlantedBug { number: 13, what: "goes by the leader's own clock", scenario: "clock-jump", breaks: &["V18"] },
-    PlantedBug { number: 14, what: "purges before the snapshot is durable", scenario: "power-cut", breaks: &["V19"] },
-    PlantedBug { number: 15, what: "reads without checksums", scenario: "bit-flips", breaks: &["V13", "V19"] },
-    PlantedBug { number: 16, what: "leads with a disk that stands still", scenario: "stall-disk-leader", breaks: &["V14"] },
+    PlantedBug {
+        number: 11,
+        what: "reports a timeout as a rejection",
+        scenario: "slow-client-deadlines",
+        breaks: &[NoEffect.id()],
+    },
+    PlantedBug {
+        number: 12,
+        what: "acknowledges a webhook before the commit",
+        scenario: "leader-kill",
+        breaks: &[Notifications.id()],
+    },
+    PlantedBug { number: 13, what: "trusts the leader's own clock", scenario: "clock-jump", breaks: &[Expiry.id()] },
+    PlantedBug {
+        number: 14,
+        what: "purges the log before the snapshot is durable",
+        scenario: "power-cut",
+        breaks: &[DiskFaults.id()],
+    },
+    PlantedBug {
+        number: 15,
+        what: "reads without checksums",
+        scenario: "bit-flips",
+        breaks: &[ReplicasAgree.id(), DiskFaults.id()],
+    },
+    PlantedBug {
+        number: 16,
+        what: "keeps leading with a stalled disk",
+        scenario: "stall-disk-leader",
+        breaks: &[Recovery.id()],
+    },
 ];
 
-/// Of the sound build, in turn: each that a bug is found with, for what it names in a sound build too is no find; then the rest.
+/// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
+/// that also appears without the bug proves nothing.
 const CLEAN_SCENARIOS: [&str; 10] = [
     "leader-kill",
     "restart-all",
@@ -95,16 +161,16 @@ const CLEAN_SCENARIOS: [&str; 10] = [
 ];
 
 pub struct Options {
-    /// The node of a build that has them all.
+    /// The node program with the planted bugs.
     pub planted: PathBuf,
     pub sound: Binaries,
-    /// Empty: all.
+    /// Bug numbers to look for; empty for all.
     pub only: Vec<u8>,
     pub seeds: u64,
     pub clean_runs: u64,
-    /// Times that each bug is looked for, each time with other seeds.
+    /// Number of times to find each bug, with different seeds each time.
     pub finds: u64,
-    /// Has the place for the table of what was found (`table`).
+    /// A file in which to update the kill matrix.
     pub table: Option<PathBuf>,
 }
 
@@ -115,7 +181,8 @@ pub struct Options {
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     ensure!(
         options.only.iter().all(|number| PLANTED_BUGS.iter().any(|bug| bug.number == *number)),
-        "--only names a bug that is not planted"
+        "--only contains an unknown bug; the numbers are 1 to {}",
+        PLANTED_BUGS.len()
     );
     let mut all_well = true;
     let mut rows = Vec::new();
@@ -151,7 +218,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
 }
 
 enum Hunt {
-    /// For the right reason: by these checks.
+    /// These expected invariants were violated.
     Found {
         by: Vec<String>,
         seconds: u64,
@@ -180,12 +247,13 @@ fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interr
     }
     say!("planted bug {:<2} NOT FOUND in {} seeds of {}: {}", bug.number, options.seeds, bug.scenario, bug.what);
     if let Some(judgement) = last {
-        say!("             last: {}", judgement.summary());
+        say!("             last run: {}", judgement.summary());
     }
     Ok(Hunt::Missed)
 }
 
-/// One quiet run. A run that the tool could not finish is judged as that, not as the system's.
+/// Runs one drill without progress output. A failure of the tool is returned as such, never as a
+/// violation.
 fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt) -> anyhow::Result<Judgement> {
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
@@ -193,11 +261,11 @@ fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt
     let options = run::Options { scenario: loaded, text, seed, out: None, nodes, live: Live::Nothing, metrics: None, command };
     match drill(&options, interrupt) {
         Ok((folder, judgement)) => {
-            // Dozens of runs: what the nodes stored would fill the disk.
+            // The nodes' data from dozens of runs would fill the disk.
             remove_data(&folder)?;
             Ok(judgement)
         }
-        // A defect may keep the cluster from forming at all: told, and the next seed tried.
+        // A bug may keep the cluster from forming. The caller reports that and tries the next seed.
         Err(error) => Ok(Judgement::of_failure(&error)),
     }
 }
@@ -207,7 +275,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_scenario_that_finds_a_bug_must_also_find_the_sound_build_sound() {
+    fn every_bug_scenario_also_runs_on_the_bug_free_build() {
         let runs = usize::try_from(CLEAN_RUNS).unwrap();
         for bug in &PLANTED_BUGS {
             assert!(CLEAN_SCENARIOS.iter().take(runs).any(|name| *name == bug.scenario), "{}", bug.scenario);

@@ -1,4 +1,5 @@
-//! Which planted bug is found by which checks, and how soon: the table of `chaos/README.md`.
+//! The kill matrix in `docs/drills/validation.md`: the checks that find each planted bug, and how
+//! fast.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -8,7 +9,7 @@ use anyhow::Context;
 
 use super::PlantedBug;
 
-/// Around the table, in a file that has more than it.
+/// Markers around the table in its file.
 const BEGIN: &str = "<!-- kill-matrix: written by `make kill-matrix` -->\n";
 const END: &str = "<!-- /kill-matrix -->";
 
@@ -17,7 +18,7 @@ pub(super) struct Row {
     number: u8,
     what: &'static str,
     scenario: &'static str,
-    /// How often each check named it.
+    /// Number of times that each check found the bug.
     by: BTreeMap<String, u32>,
     seconds: Vec<u64>,
 }
@@ -36,13 +37,13 @@ impl Row {
         self.seconds.sort_unstable();
     }
 
-    /// Of the times in which it was found, the middle one, or the lower of the two.
+    /// The median time to find the bug; the lower one for an even count.
     fn median_s(&self) -> Option<u64> {
         self.seconds.get(self.seconds.len().saturating_sub(1) / 2).copied()
     }
 }
 
-/// Puts the table where the file has its place for it. Rows that it had, and that were not looked for, stay.
+/// Updates the table between the file's markers. Rows of bugs that were not looked for are kept.
 pub(super) fn write(file: &Path, rows: &[Row]) -> anyhow::Result<()> {
     let told = || file.display().to_string();
     let text = std::fs::read_to_string(file).with_context(told)?;
@@ -50,8 +51,9 @@ pub(super) fn write(file: &Path, rows: &[Row]) -> anyhow::Result<()> {
 }
 
 fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
-    let (before, rest) = text.split_once(BEGIN).context("it has no place for the table")?;
-    let (old, after) = rest.split_once(END).context("the place for the table has no end")?;
+    let (before, rest) =
+        text.split_once(BEGIN).with_context(|| format!("the table's opening marker is missing: {}", BEGIN.trim_end()))?;
+    let (old, after) = rest.split_once(END).with_context(|| format!("the table's closing marker is missing: {END}"))?;
     let mut lines: BTreeMap<u8, String> = BTreeMap::new();
     for line in old.lines() {
         let number = line.strip_prefix("| ").and_then(|line| line.split_once(' ')).and_then(|(number, _)| number.parse().ok());
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_is_replaced_and_the_others_stay() {
+    fn update_replaces_only_the_given_rows() {
         let old = format!(
             "# Title\n{BEGIN}| bug |\n|---|\n| 2 old | `a` | V1 | 1 times | 3 |\n| 11 old | `b` | V2 | 1 times | 4 |\n{END}\nrest\n"
         );
@@ -100,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_never_found_has_no_time() {
+    fn missed_bug_has_no_time_and_markers_are_required() {
         assert!(line(&row(3, &[])).ends_with("|  | 0 times | - |"));
         assert!(replaced("no place", &[]).is_err());
     }

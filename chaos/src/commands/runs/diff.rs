@@ -1,4 +1,4 @@
-//! `diff`: what differs between two runs, and by how much.
+//! The `diff` command: compares the results and statistics of two runs.
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -16,17 +16,17 @@ const FINGERPRINT_DIGITS: usize = 12;
 #[derive(Debug)]
 pub struct Comparison {
     pub differences: Vec<Difference>,
-    /// How many things are the same.
+    /// Number of values that are equal.
     pub same: usize,
 }
 
 #[derive(Debug, PartialEq)]
 pub struct Difference {
     pub what: String,
-    /// `null`: it has none.
+    /// `null` if the run has no such value.
     pub a: Value,
     pub b: Value,
-    /// Of numbers: b by a.
+    /// `b / a`, for measurements.
     pub ratio: Option<f64>,
 }
 
@@ -49,11 +49,11 @@ pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
     comparison
 }
 
-/// One thing that is compared.
+/// One value to compare. Its label appears in the JSON output, where scripts select by it.
 struct Fact {
     what: String,
     value: Value,
-    /// Of a figure, twice as much means something; of a seed it does not.
+    /// A ratio is meaningful for a measurement, but not for a number such as the seed.
     is_figure: bool,
 }
 
@@ -67,7 +67,7 @@ impl Fact {
     }
 }
 
-/// In the order in which they are shown.
+/// The values of a run, in display order.
 fn facts(run: &PastRun) -> Vec<Fact> {
     let mut facts = vec![
         Fact::told("scenario", &run.facts.scenario),
@@ -85,7 +85,7 @@ fn facts(run: &PastRun) -> Vec<Fact> {
     facts
 }
 
-/// `None`: the folder has no scenario.
+/// Returns `None` if the folder has no scenario.
 fn fingerprint(run: &PastRun) -> Option<String> {
     let text = std::fs::read(run.folder.scenario()).ok()?;
     Some(blake3::hash(&text).to_hex()[..FINGERPRINT_DIGITS].to_owned())
@@ -143,10 +143,10 @@ pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
                 ]
             };
             if differences.is_empty() {
-                return format!("nothing differs: {same} things are the same\n");
+                return format!("nothing differs: all {same} values are equal\n");
             }
             let rows: Vec<Vec<String>> = differences.iter().map(row).collect();
-            format!("a  {name_a}\nb  {name_b}\n\n{}\n{same} more are the same\n", table(&["what", "a", "b", "b/a"], &rows))
+            format!("a  {name_a}\nb  {name_b}\n\n{}\n{same} other values are equal\n", table(&["what", "a", "b", "b/a"], &rows))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `list`: the runs of a folder, the newest first.
+//! The `list` command: lists the runs in a folder, newest first.
 
 use std::cmp::Reverse;
 use std::fs;
@@ -13,7 +13,8 @@ use crate::checks::verdict::Verdict;
 use crate::history::RunFolder;
 use crate::util::stats::{duration, wall_time};
 
-/// The runs, newest first, and why some cannot be read: one that is damaged hides no other.
+/// Returns the runs, newest first, and an error message for each unreadable one. A corrupt run does
+/// not hide the others.
 ///
 /// # Errors
 /// The folder itself cannot be read.
@@ -22,7 +23,7 @@ pub fn read(folder: &Path) -> anyhow::Result<(Vec<PastRun>, Vec<String>)> {
     let (mut runs, mut left_out) = (Vec::new(), Vec::new());
     for entry in entries {
         let path = entry?.path();
-        // A folder without `run.json` is of something else, or of a run that was stopped before it began.
+        // A folder without `run.json` is unrelated, or its run was stopped before it began.
         let Ok(run) = RunFolder::open(&path) else { continue };
         match PastRun::read(run) {
             Ok(run) => runs.push(run),

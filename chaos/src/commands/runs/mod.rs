@@ -1,5 +1,6 @@
-//! Earlier runs, read from their folders alone: `show`, `list` and `diff`. Nothing is judged here: that is for
-//! [`crate::run::recheck`], and a run that was not judged is said to be none.
+//! The commands that read earlier runs from their folders: `show`, `list` and `diff`.
+//!
+//! They never check a run; [`crate::run::recheck`] does. A run without a verdict is shown as such.
 
 pub mod diff;
 pub mod list;
@@ -16,51 +17,51 @@ use crate::checks::verdict::{Exit, VERDICT_SCHEMA, Verdict};
 use crate::history::folder::DRILLS;
 use crate::history::{RunFacts, RunFolder};
 
-/// How data is printed.
+/// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Format {
     Table,
     Json,
 }
 
-/// What a folder says of its run.
+/// A run, as read from its folder.
 #[derive(Debug)]
 pub struct PastRun {
     pub folder: RunFolder,
     pub facts: RunFacts,
-    /// `None`: it was never judged.
+    /// `None` if the run was never checked.
     pub verdict: Option<Verdict>,
 }
 
-/// The run's folder: as a path, or by its name under `target/drills`.
+/// Finds a run by its path, or by its name in `target/drills`.
 ///
 /// # Errors
-/// There is none of that name, or it is not a run's.
+/// The folder does not exist, or is not a run's.
 pub fn find(run: &Path) -> anyhow::Result<RunFolder> {
     let by_name = Path::new(DRILLS).join(run);
     let root = [run.to_owned(), by_name.clone()].into_iter().find(|path| path.exists());
-    let Some(root) = root else { bail!("there is no folder {}, nor {}", run.display(), by_name.display()) };
+    let Some(root) = root else { bail!("run not found: neither {} nor {} exists", run.display(), by_name.display()) };
     Ok(RunFolder::open(&root)?)
 }
 
-/// The run of `target/drills` that began last.
+/// The newest run in `target/drills`.
 ///
 /// # Errors
 /// There is none.
 pub fn newest() -> anyhow::Result<RunFolder> {
     let (runs, _) = list::read(Path::new(DRILLS))?;
-    let newest = runs.into_iter().next().with_context(|| format!("there is no run in {DRILLS}: name a run's folder"))?;
+    let newest = runs.into_iter().next().with_context(|| format!("no runs in {DRILLS}; pass the path of a run's folder"))?;
     Ok(newest.folder)
 }
 
 impl PastRun {
     /// # Errors
-    /// A file of it is damaged, or was written by a newer tool.
+    /// A file is corrupt, or was written by a newer version.
     pub fn read(folder: RunFolder) -> anyhow::Result<Self> {
         let facts = RunFacts::read(&folder).with_context(|| format!("reading {}", folder.facts().display()))?;
         let verdict = read_verdict(&folder.verdict()).with_context(|| {
             let (verdict, root) = (folder.verdict(), folder.root().display());
-            format!("reading {} (`stampede-chaos recheck {root}` judges the run again)", verdict.display())
+            format!("reading {} (`stampede-chaos recheck {root}` writes it again)", verdict.display())
         })?;
         Ok(Self { folder, facts, verdict })
     }
@@ -77,12 +78,12 @@ impl PastRun {
         self.verdict.as_ref().map_or("not judged", |verdict| verdict.verdict.word())
     }
 
-    /// As [`Self::ruling`], but it says so when only objectives failed.
+    /// Like [`Self::ruling`], but distinguishes a run in which only objectives failed.
     fn headline(&self) -> String {
         self.verdict.as_ref().map_or_else(|| self.ruling().to_owned(), Verdict::headline)
     }
 
-    /// With what the code means; `-`: the tool did not come to exit with one.
+    /// The exit code with its meaning, or `-` if none was recorded.
     #[must_use]
     pub fn exit(&self) -> String {
         match self.facts.exit {
@@ -103,7 +104,7 @@ fn read_verdict(path: &PathBuf) -> anyhow::Result<Option<Verdict>> {
     let verdict: Verdict = serde_json::from_str(&text)?;
     ensure!(
         verdict.schema <= VERDICT_SCHEMA,
-        "verdict.json has schema {}, this tool reads up to {VERDICT_SCHEMA}",
+        "verdict.json has schema {}, but this tool reads only up to {VERDICT_SCHEMA}; use a newer stampede-chaos",
         verdict.schema
     );
     Ok(Some(verdict))

@@ -1,4 +1,4 @@
-//! `show`: one run on a screen.
+//! The `show` command: prints the results of one run.
 
 use std::fmt::{self, Write};
 
@@ -62,35 +62,32 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
             write_findings(text, &verdict.findings())?;
             writeln!(text, "\nreport    {}", run.folder.report().display())?;
         }
-        None => writeln!(text, "\nto judge  stampede-chaos recheck {}", run.folder.root().display())?,
+        None => writeln!(text, "\nto check  stampede-chaos recheck {}", run.folder.root().display())?,
     }
     writeln!(text, "again     {}", facts.command)
 }
 
 fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(run_s) = verdict.run_s {
-        writeln!(text, "duration  {}, of it {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
+        writeln!(text, "duration  {}, including {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
     }
     if let Some(sizing) = verdict.sizing {
         writeln!(text, "load      {sizing}")?;
     }
     writeln!(text, "orders    {} issued, {} orders/s", verdict.orders_issued, verdict.orders_per_s)?;
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        writeln!(
-            text,
-            "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge, {peak_per_s} at the run's best"
-        )?;
+        writeln!(text, "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge; peak {peak_per_s}")?;
     }
     verdict.footprints.iter().try_for_each(|growth| writeln!(text, "taken     {growth}"))?;
     if let Some(latency) = verdict.latency_ms {
         let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
-        writeln!(text, "latency   p50 {p50}, p99 {p99}, max {max} (of writes)")?;
+        writeln!(text, "latency   p50 {p50}, p99 {p99}, max {max} (writes)")?;
     }
     if let Some(sync) = verdict.machine_sync_ms {
         let [p50, p95, max] = [sync.p50, sync.p95, sync.max].map(duration);
         writeln!(
             text,
-            "machine   p50 {p50}, p95 {p95}, max {max} (to sync {} bytes beside the nodes)",
+            "machine   p50 {p50}, p95 {p95}, max {max} (fsync of {} bytes on the nodes' disk)",
             limits::MACHINE_SYNC_BYTES
         )?;
     }
@@ -102,12 +99,16 @@ fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
     )?;
     if let Some(availability) = verdict.availability {
         let (without, seconds) = (availability.seconds_without_write, availability.seconds);
-        write!(text, "; {} % answered at once, {without} of {seconds} s without a write", availability.answered_percent)?;
+        write!(
+            text,
+            "; {} % answered on the first attempt, {without} of {seconds} s without a write",
+            availability.answered_percent
+        )?;
     }
     writeln!(text)?;
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let [median, max] = [median, max].map(duration);
-        writeln!(text, "pauses    of writes around {count} leader kills: median {median}, longest {max}")?;
+        writeln!(text, "pauses    in writes around {count} leader kills: median {median}, longest {max}")?;
     }
     Ok(())
 }
@@ -132,7 +133,7 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
             fault.healed_ms.map_or("-".into(), moment),
         ]
     };
-    let header = ["fault", "kind", "nodes", "injected", "landed", "detected", "new leader", "writes", "recovered", "healed"];
+    let header = ["fault", "kind", "nodes", "injected", "effective", "detected", "new leader", "writes", "recovered", "healed"];
     write!(text, "\n{}", table(&header, &faults.iter().map(row).collect::<Vec<_>>()))?;
 
     let spread = |spread: Option<Spread>| spread.map_or("-".into(), Spread::durations);
@@ -140,7 +141,7 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
         let times = [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms].map(spread);
         [vec![kind.kind, format!("{} of {}", kind.landed, kind.planned)], times.to_vec()].concat()
     });
-    let header = ["kind, as p50 / p95 / max", "landed", "detected", "new leader", "writes", "recovered"];
+    let header = ["kind (p50 / p95 / max)", "effective", "detected", "new leader", "writes", "recovered"];
     write!(text, "\n{}", table(&header, &kinds.collect::<Vec<_>>()))
 }
 

@@ -1,9 +1,9 @@
-//! Columns for a terminal.
+//! Plain-text tables with aligned columns.
 
-/// Two blanks between columns.
+/// Spaces between columns.
 const GAP: usize = 2;
 
-/// A line for the header and one for each row, which has as many cells.
+/// Formats a header and rows. Each row has as many cells as the header.
 pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
     let cells = |column: usize| rows.iter().filter_map(move |row| row.get(column));
     let width = |(column, name): (usize, &&str)| {
@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_are_as_wide_as_their_widest_cell() {
+    fn columns_fit_their_widest_cell() {
         let row = |cells: [&str; 2]| cells.map(str::to_owned).to_vec();
         let text = table(&["kind", "n"], &[row(["kill-leader", "10"]), row(["é", "1"])]);
         assert_eq!(text, "kind         n\nkill-leader  10\né            1\n");

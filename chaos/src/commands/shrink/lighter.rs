@@ -1,4 +1,5 @@
-//! Beside its faults, a scenario can be made smaller in two cheap ways: a shorter phase of faults, and fewer buyers.
+//! Two cheap reductions of a scenario besides removing faults: a shorter fault phase, and fewer
+//! buyers.
 
 use std::time::Duration;
 
@@ -8,11 +9,12 @@ use crate::scenario::{Rate, Scenario, Span};
 const ORDERS_PER_S_MIN: u32 = 10;
 const PHASE_MIN: Duration = Duration::from_secs(1);
 
-/// Half the phase of faults, or what its faults need, in whole seconds. `None`: it is as short as it can be.
+/// Halves the fault phase, in whole seconds, but leaves the time that its faults need. Returns
+/// `None` if it cannot be shorter.
 #[must_use]
 pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
     let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts.get());
-    // So much of the phase must be left for a condition to become true in.
+    // A condition needs this much of the phase in which to become true.
     let conditional =
         scenario.faults.when.iter().map(|when| when.fires_within(scenario.phases.faults).get() + when.length().get());
     let needed = timed.chain(conditional).max().map_or(PHASE_MIN, |end| end + scenario.bounds.first_success.get());
@@ -23,7 +25,7 @@ pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
     (shorter.phases.faults < scenario.phases.faults).then_some(shorter)
 }
 
-/// Half as many a second. `None`: there are few.
+/// Halves the order rate. Returns `None` if it is already low.
 #[must_use]
 pub(super) fn fewer_buyers(scenario: &Scenario) -> Option<Scenario> {
     let half = scenario.traffic.orders.per_second() / 2;
@@ -48,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_is_halved_until_its_faults_and_the_first_success_just_fit() {
+    fn phase_is_halved_until_faults_and_recovery_just_fit() {
         let (smoke, _) = Scenario::load("smoke").unwrap();
         let pieces = Pieces::of(&smoke, &plan(&smoke, 1));
         assert_eq!(phases(pieces.keep(&[0])), [5, 3], "0.2 s + 0.5 s, and 2 s to write again");
@@ -57,13 +59,13 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_leaves_its_conditions_their_time() {
+    fn phase_keeps_the_time_that_conditions_need() {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
         assert_eq!(phases(scenario), [] as [u64; 0]);
     }
 
     #[test]
-    fn buyers_are_halved_while_there_are_many() {
+    fn order_rate_is_halved_down_to_a_minimum() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         let mut rates = Vec::new();
         while let Some(fewer) = fewer_buyers(&scenario) {

@@ -1,9 +1,11 @@
-//! `stampede-chaos shrink`: from a run that broke an invariant to the smallest scenario that still breaks it.
+//! The `shrink` command: reduces a failed run to the smallest scenario that still fails.
 //!
-//! The run's schedule, as it was resolved, is taken apart (`pieces`); faults are left out as long as the failure stays (`search`),
-//! each candidate being a drill of its own with the run's seed (`trials`); what is left is made shorter and lighter (`lighter`).
-//! The seed gives the same buyers; the interleaving is the machine's own, so a candidate is tried several times before it counts as
-//! sound, and one that fails once counts as failing.
+//! `pieces` splits the run's resolved schedule into single faults, and `search` removes faults
+//! while the failure persists. `trials` runs each candidate as a drill with the original seed.
+//! Finally, `lighter` shortens the result and lowers its load.
+//!
+//! The seed fixes the buyers but not the interleaving. A candidate therefore passes only after
+//! several runs, and one failed run is enough for it to fail.
 
 mod lighter;
 mod pieces;
@@ -17,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 
+use crate::checks::invariant::Invariant;
 use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, node_version};
 use crate::commands::doctor;
@@ -31,10 +34,10 @@ use pieces::Pieces;
 use search::{Found, Trial};
 use trials::{Smallest, Stopped, Tally, Trials};
 
-/// Runs of a candidate before it counts as sound.
+/// Runs that a candidate must pass to be discarded.
 pub const REPEATS: u32 = 3;
 pub const REPEATS_MAX: u32 = 20;
-/// Drills of one search.
+/// Default limit on the runs of one search.
 pub const RUNS: u32 = 100;
 pub const RUNS_MAX: u32 = 10_000;
 /// Name of the smallest scenario's file.
@@ -45,36 +48,36 @@ pub struct Options {
     pub repeats: u32,
     pub runs_max: u32,
     pub time_max: Duration,
-    /// Of the search; `None`: a new one under `target/drills`.
+    /// The search's folder; `None` for a new one in `target/drills`.
     pub out: Option<PathBuf>,
 }
 
-/// What of a run is shrunk.
+/// The failed run to shrink.
 pub struct Failed {
     run: String,
     seed: u64,
     scenario: Scenario,
     plan: Plan,
-    /// Broken in it.
+    /// Ids of the checks that it violated.
     violated: Vec<String>,
-    /// What its nodes' program said of itself. `None`: an older tool did not ask.
+    /// The version of its node program. `None` if an older tool did not record it.
     build: Option<String>,
 }
 
 impl Failed {
     /// # Errors
-    /// The run broke no invariant, or its scenario or plan is not of this tool.
+    /// The run violated no invariant, or its scenario or plan cannot be parsed.
     pub fn read(run: &PastRun) -> anyhow::Result<Self> {
         let is_violated = run.facts.exit == Some(Exit::Violated as u8);
         let name = run.name();
-        ensure!(is_violated, "{name} ended with {}: only a run that broke an invariant (1) can be shrunk", run.exit());
-        let Some(verdict) = &run.verdict else { bail!("{name} has no verdict.json: recheck it first") };
+        ensure!(is_violated, "{name} exited with {}; only a run that violated an invariant (1) can be shrunk", run.exit());
+        let Some(verdict) = &run.verdict else { bail!("{name} has no verdict.json; run `stampede-chaos recheck` on it first") };
         let broken = verdict.findings().into_iter().filter(|finding| finding.violations > 0);
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
         let text = std::fs::read_to_string(run.folder.scenario()).context("reading the run's scenario.toml")?;
-        let scenario = Scenario::parse(&text).context("the run's scenario.toml")?;
+        let scenario = Scenario::parse(&text).context("parsing the run's scenario.toml")?;
         let scenario = at_the_runs_rate(scenario, run.facts.sizing);
-        let plan = serde_json::from_value(run.facts.plan.clone()).context("the plan in run.json")?;
+        let plan = serde_json::from_value(run.facts.plan.clone()).context("parsing the plan in run.json")?;
         Ok(Self {
             run: name,
             seed: run.facts.seed,
@@ -85,10 +88,10 @@ impl Failed {
         })
     }
 
-    /// For people, if the nodes' build is not the run's.
+    /// A warning if the node program differs from the one that the run used.
     fn other_build(&self, now: &str) -> Option<String> {
         let then = self.build.as_deref().filter(|then| *then != now)?;
-        Some(format!("the nodes' build is not the run's: it was `{then}`, and is `{now}`"))
+        Some(format!("the node program differs from the run's: it was `{then}`, and is `{now}`"))
     }
 }
 
@@ -101,22 +104,22 @@ fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario 
     scenario
 }
 
-/// Prints each candidate, and the smallest scenario, which is in a file then. `Held`: there is one. `Inconclusive`: the failure did
-/// not show again, or this machine cannot run the scenario.
+/// Prints each candidate, then prints and saves the smallest scenario. Returns `Held` if there is
+/// one, and `Inconclusive` if the failure did not recur or this machine cannot run the scenario.
 ///
 /// # Errors
-/// The tool or its surroundings failed.
+/// The tool or its environment failed.
 pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
-        say!("this machine cannot run it: no {missing}");
+        say!("this machine cannot run the scenario: it lacks {missing}");
         return Ok(Exit::Inconclusive);
     }
     let folder = options.out.clone().unwrap_or_else(|| default_folder(failed));
-    std::fs::create_dir_all(folder.parent().unwrap_or(Path::new("."))).context("making the folder of drills")?;
-    std::fs::create_dir(&folder).with_context(|| format!("making {}", folder.display()))?;
+    std::fs::create_dir_all(folder.parent().unwrap_or(Path::new("."))).context("creating the parent of the output folder")?;
+    std::fs::create_dir(&folder).with_context(|| format!("creating {}", folder.display()))?;
     let pieces = Pieces::of(&failed.scenario, &failed.plan);
     let (count, violated) = (pieces.len(), failed.violated.join(" "));
-    say!("shrinking {}, seed {}: {count} faults, broken: {violated}", failed.run, failed.seed);
+    say!("shrinking {}, seed {}: {count} faults, violated: {violated}", failed.run, failed.seed);
     say!("nodes     {}", options.binaries.node.display());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
     if let Some(note) = failed.other_build(&runtime.block_on(node_version(&options.binaries))) {
@@ -142,14 +145,22 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
     told(failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
 }
 
-/// Of what was broken, what a smaller run must break too: times are broken by noise alone, and say something only by themselves.
+/// The violations that a smaller run must reproduce. Noise alone can violate a timing check, so
+/// those count only if nothing else was violated.
 fn subject(violated: &[String]) -> BTreeSet<String> {
-    const OF_TIMES: [&str; 6] = ["V12", "V14", "V15", "V22", "unknown", "unreachable"];
-    let (times, others): (Vec<_>, Vec<_>) = violated.iter().cloned().partition(|id| OF_TIMES.contains(&id.as_str()));
+    const TIMING_CHECKS: [&str; 6] = [
+        Invariant::UnknownsResolve.id(),
+        Invariant::Recovery.id(),
+        Invariant::SteadyState.id(),
+        Invariant::Overload.id(),
+        "unknown",
+        "unreachable",
+    ];
+    let (times, others): (Vec<_>, Vec<_>) = violated.iter().cloned().partition(|id| TIMING_CHECKS.contains(&id.as_str()));
     (if others.is_empty() { times } else { others }).into_iter().collect()
 }
 
-/// As long as it still fails.
+/// Shortens the fault phase and lowers the load for as long as the scenario still fails.
 fn lighten(trials: &mut Trials<'_>) {
     for (what, step) in [("a shorter phase", lighter::shorter as fn(&Scenario) -> _), ("fewer buyers", lighter::fewer_buyers)] {
         while trials.tally.stopped.is_none()
@@ -170,13 +181,13 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
         Some(Stopped::Budget) | None => Exit::Held,
     };
     let Some(smallest) = tally.smallest else {
-        // Of a tool that could run nothing, nothing is known of the system.
+        // If no run could be checked, the tool failed, and nothing is known about the system.
         if let (0, Some(failure)) = (tally.judged, tally.failure) {
             return Err(failure);
         }
-        say!("nothing to shrink: {} runs, and none broke {} again", tally.runs, failed.violated.join(" or "));
+        say!("nothing to shrink: none of {} runs violated {} again", tally.runs, failed.violated.join(" or "));
         if tally.unjudged > 0 {
-            say!("{} of them could not be judged", tally.unjudged);
+            say!("{} of them could not be checked", tally.unjudged);
         }
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
@@ -185,7 +196,7 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
     let text = smallest_file(failed, &smallest, is_minimal, tally.unjudged, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
     say!("\n{text}");
-    say!("runs    {}, of {} candidates", tally.runs, tally.candidates);
+    say!("runs    {}, over {} candidates", tally.runs, tally.candidates);
     say!("kept    {}", file.display());
     Ok(exit)
 }
@@ -194,19 +205,19 @@ fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, unjudge
     let (run, seed, broken) = (&failed.run, failed.seed, failed.violated.join(" "));
     let (runs, violated) = (smallest.runs, smallest.violated.join(" "));
     let mut text = String::new();
-    writeln!(text, "# Shrunk from {run} (seed {seed}), which broke {broken}.")?;
+    writeln!(text, "# Shrunk from {run} (seed {seed}), which violated {broken}.")?;
     writeln!(text, "# Failed in 1 of {runs} runs: {violated}.")?;
     if !is_minimal {
-        writeln!(text, "# The search was cut short: faults may be left that it does not need.")?;
+        writeln!(text, "# The search was cut short: some faults may be unnecessary.")?;
     }
     if unjudged > 0 {
-        writeln!(text, "# {unjudged} of the search's runs could not be judged: faults may be left that it does not need.")?;
+        writeln!(text, "# {unjudged} of the search's runs could not be checked: some faults may be unnecessary.")?;
     }
     writeln!(text, "# Again: {again}")?;
     Ok(text + &as_file(&smallest.scenario)?)
 }
 
-/// The text of a scenario's file.
+/// Serialises a scenario.
 ///
 /// # Errors
 /// A value cannot be written as TOML.
@@ -241,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn sized_run_is_shrunk_at_the_rate_that_it_had() {
+    fn sized_run_is_shrunk_at_its_measured_rate() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
         let sizing = Sizing { capacity_per_s: 1_000, orders_per_s: 300, orders_per_s_max: 2_400 };
         let traffic = at_the_runs_rate(scenario, Some(sizing)).traffic;
@@ -267,20 +278,20 @@ mod tests {
     }
 
     #[test]
-    fn the_smallest_scenario_is_a_file_that_says_where_it_comes_from() {
+    fn smallest_scenario_records_its_origin() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         let found = Found::Smallest { kept: vec![1], is_minimal: true };
         assert_eq!(told(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(), Exit::Held);
         let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
         assert_eq!((scenario.name.as_str(), scenario.faults.at.len()), ("smoke-smallest", 1));
-        assert!(text.contains("# Shrunk from a-run (seed 7), which broke V1 V11."), "{text}");
+        assert!(text.contains("# Shrunk from a-run (seed 7), which violated V1 V11."), "{text}");
         assert!(text.contains("# Failed in 1 of 2 runs: V11.") && !text.contains("cut short"), "{text}");
         assert!(text.contains("--seed 7 --node-binary node"), "{text}");
     }
 
     #[test]
-    fn what_was_found_before_the_search_was_cut_short_is_kept() {
+    fn stopped_search_keeps_its_best_result() {
         let folder = tempfile::tempdir().unwrap();
         let found = Found::Smallest { kept: vec![1], is_minimal: false };
         for (stopped, exit) in
@@ -293,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fail_again_is_inconclusive_and_a_tool_that_runs_nothing_has_failed() {
+    fn no_recurrence_is_inconclusive_and_no_checked_run_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         let of = |tally| told(&failed(), &Found::Nothing, tally, &planted(), &file);
@@ -307,24 +318,24 @@ mod tests {
     }
 
     #[test]
-    fn the_command_that_repeats_it_names_the_planted_bug() {
+    fn repeat_command_names_the_planted_bug() {
         assert!(file_of(seen_to_fail(None)).contains("# Again: STAMPEDE_PLANTED_BUG=5 stampede-chaos run "));
     }
 
     #[test]
-    fn another_build_than_the_runs_is_told() {
+    fn different_node_build_is_reported() {
         assert_eq!(failed().other_build("version 1"), None);
         assert!(failed().other_build("version 2").unwrap().contains("was `version 1`, and is `version 2`"));
     }
 
     #[test]
-    fn a_search_with_unjudged_runs_does_not_claim_the_smallest() {
-        assert!(file_of(Tally { unjudged: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be judged"));
-        assert!(!file_of(seen_to_fail(None)).contains("faults may be left"));
+    fn unchecked_runs_add_a_caveat() {
+        assert!(file_of(Tally { unjudged: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be checked"));
+        assert!(!file_of(seen_to_fail(None)).contains("faults may be unnecessary"));
     }
 
     #[test]
-    fn outcomes_that_were_known_late_are_the_subject_only_by_themselves() {
+    fn timing_violations_count_only_without_others() {
         let violated = ["V1", "V12", "unknown"].map(str::to_owned);
         assert_eq!(subject(&violated), BTreeSet::from(["V1".to_owned()]));
         assert_eq!(subject(&violated[1..]).len(), 2);

@@ -1,6 +1,7 @@
-//! A run's faults as a list from which some can be left out, and the scenario of those that are kept.
+//! A run's faults as a list, and the scenario for any subset of it.
 //!
-//! What the seed drew is given its moment, so that it stays when others go. What fires by a condition stays with its condition.
+//! Each random fault gets a fixed time, so that it stays in place when others are removed. A
+//! conditional fault keeps its condition.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ const SMALLEST: &str = "-smallest";
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Piece {
     At(FaultAt),
-    /// Of one condition of the scenario, one fault.
+    /// One fault of one condition, by index.
     When {
         condition: usize,
         fault: usize,
@@ -28,7 +29,7 @@ pub(super) struct Pieces {
 }
 
 impl Pieces {
-    /// `plan`: as it was resolved for the run.
+    /// `plan` is the run's resolved plan.
     #[must_use]
     pub(super) fn of(scenario: &Scenario, plan: &Plan) -> Self {
         let timed = plan.faults.iter().map(|fault| Piece::At(fault_at(fault)));
@@ -49,7 +50,8 @@ impl Pieces {
         self.pieces.len()
     }
 
-    /// With nothing but the faults at these places; all that have a moment must land.
+    /// The scenario with only the faults at these indexes. Every timed fault is required to take
+    /// effect.
     #[must_use]
     pub(super) fn keep(&self, places: &[usize]) -> Scenario {
         let mut scenario = self.whole.clone();
@@ -67,13 +69,13 @@ impl Pieces {
         when.retain(|one| !one.faults.is_empty());
         scenario.faults = Faults { random: Vec::new(), at, when };
         scenario.required.faults = required;
-        // Of fewer faults nobody has said what they bring about.
+        // The original requirements need not hold for a subset of the faults.
         scenario.provokes.clear();
         scenario.required.snapshot_installs = 0;
         scenario
     }
 
-    /// In one line.
+    /// Describes the faults at these indexes in one line.
     #[must_use]
     pub(super) fn names(&self, places: &[usize]) -> String {
         let name = |place: &usize| match self.pieces[*place] {
@@ -104,7 +106,7 @@ fn fault_at(fault: &PlannedFault) -> FaultAt {
     }
 }
 
-/// Each fires when it did before, whoever is left out.
+/// Filters a condition's faults, and adjusts their delays so that each fires at its original time.
 fn only<'a>(faults: impl Iterator<Item = (Span, &'a FaultWhen)>, is_kept: impl Fn(usize) -> bool) -> Vec<FaultWhen> {
     let mut before = Span::default();
     let kept = faults.enumerate().filter(|(fault, _)| is_kept(*fault));
@@ -125,7 +127,7 @@ mod tests {
     use crate::scenario::Parameters;
 
     #[test]
-    fn all_pieces_of_a_scenario_are_its_schedule_again() {
+    fn keeping_all_pieces_reproduces_the_schedule() {
         for (name, _) in BUILT_IN {
             let (scenario, _) = Scenario::load(name).unwrap();
             let planned = plan(&scenario, 7);
@@ -148,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_keeps_its_moment_and_is_what_must_land() {
+    fn kept_faults_keep_their_times_and_are_required() {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let pieces = Pieces::of(&scenario, &plan(&scenario, 1));
         let kept = pieces.keep(&[0, 2]);
@@ -163,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_condition_the_faults_that_are_kept_fire_when_they_did() {
+    fn kept_conditional_faults_keep_their_times() {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
         let pieces = Pieces::of(&scenario, &plan(&scenario, 1));
         assert_eq!(pieces.len(), 2);
@@ -175,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn fewer_faults_need_not_bring_a_snapshot_about() {
+    fn subset_requires_no_snapshot_installs() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.required.snapshot_installs = 2;
         assert_eq!(Pieces::of(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs, 0);

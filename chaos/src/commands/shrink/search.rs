@@ -1,34 +1,38 @@
-//! The search for a smallest list that still fails: delta debugging (A. Zeller, R. Hildebrandt, "Simplifying and Isolating
-//! Failure-Inducing Input", IEEE TSE 28(2), 2002, the algorithm *ddmin*), over a question that somebody else answers.
+//! Delta debugging: the search for a smallest sublist that still fails a given test.
 //!
-//! The answer may be wrong in one way: a failure that is seldom is taken for none when no repetition shows it ([`repeated`]). The
-//! list is then larger than it must be, never one that was not seen to fail.
+//! The algorithm is *ddmin* (A. Zeller, R. Hildebrandt, "Simplifying and Isolating Failure-Inducing
+//! Input", IEEE TSE 28(2), 2002).
+//!
+//! The test can err in one direction: it misses a rare failure that no repetition shows
+//! ([`repeated`]). The result is then larger than necessary, but it was always seen to fail.
 
 use std::collections::BTreeSet;
 
-/// What a candidate showed.
+/// The result of testing a candidate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trial {
     Fails,
     /// It was not seen to fail.
     Holds,
-    /// Nothing: there is no time left, or somebody wants no more.
+    /// It was not tested, because the budget ran out or the search was stopped.
     Untried,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
-    /// Not even the whole was seen to fail.
+    /// Even the whole list did not fail.
     Nothing,
     Smallest {
-        /// Places in the whole, in its order.
+        /// Indexes into the whole list, in order.
         kept: Vec<usize>,
-        /// Without any one of them it was not seen to fail. False: the search was cut short.
+        /// True if removing any one element made the failure disappear; false if the search was cut
+        /// short.
         is_minimal: bool,
     },
 }
 
-/// Of a list of `count`. `fails` is asked about the places that are kept, about the same ones once.
+/// Minimises a list of `count` elements. `fails` receives the indexes to keep, and never the same
+/// ones twice.
 pub fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found {
     let mut kept: Vec<usize> = (0..count).collect();
     if fails(&kept) != Trial::Fails {
@@ -45,7 +49,7 @@ pub fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found
         }
         trial
     };
-    // A failure that needs none of them is found at once.
+    // Try the empty list first, in case the failure needs no element.
     if count > 0 {
         match ask(&[]) {
             Trial::Fails => return Found::Smallest { kept: Vec::new(), is_minimal: true },
@@ -75,13 +79,13 @@ pub fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found
     Found::Smallest { kept, is_minimal: true }
 }
 
-/// Each part by itself, then all but each part; and into how many parts to cut what is kept if it fails.
+/// Each part, then the complement of each part, with the granularity to use next if it fails.
 fn candidates(kept: &[usize], parts: usize) -> Vec<(Vec<usize>, usize)> {
     let cut = |part: usize| kept.len() * part / parts;
     let ranges = || (0..parts).map(|part| cut(part)..cut(part + 1));
     let alone = ranges().map(|range| (kept[range].to_vec(), 2));
     let without = ranges().map(|range| ([&kept[..range.start], &kept[range.end..]].concat(), (parts - 1).max(2)));
-    // Of two parts, all but the one is the other.
+    // With two parts, each is the other's complement.
     if parts == 2 { alone.collect() } else { alone.chain(without).collect() }
 }
 
@@ -109,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn what_must_be_together_for_a_failure_is_all_that_is_kept() {
+    fn finds_the_minimal_failing_subset() {
         let rows: [(usize, &[usize]); 8] =
             [(0, &[]), (1, &[]), (8, &[]), (1, &[0]), (8, &[5]), (8, &[0, 7]), (9, &[2, 3, 8]), (7, &[0, 1, 2, 3, 4, 5, 6])];
         for (count, cause) in rows {
@@ -119,19 +123,19 @@ mod tests {
                 trial(cause.iter().all(|place| kept.contains(place)))
             });
             assert_eq!(found, minimal(cause), "of {count}");
-            // The bound of the paper, for lists that are cut all the way down.
+            // The paper's worst-case bound.
             assert!(asked.len() <= count * count + 3 * count + 2, "{} trials of {count}", asked.len());
         }
     }
 
     #[test]
-    fn of_two_causes_that_each_suffice_one_is_kept() {
+    fn keeps_one_of_two_sufficient_causes() {
         let found = smallest(8, |kept| trial(kept.contains(&2) || kept.contains(&6)));
         assert!([minimal(&[2]), minimal(&[6])].contains(&found), "{found:?}");
     }
 
     #[test]
-    fn what_does_not_fail_again_is_said_to_be_nothing() {
+    fn finds_nothing_if_the_whole_list_passes() {
         let mut asked = 0;
         let found = smallest(8, |_| {
             asked += 1;
@@ -142,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_that_is_cut_short_keeps_what_was_seen_to_fail() {
+    fn stopped_search_returns_the_last_failing_list() {
         for trials_max in 1..12 {
             let (mut asked, mut failed) = (0, Vec::new());
             let found = smallest(8, |kept| {
@@ -162,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_of_every_third_run_is_found_with_three_repeats_and_missed_with_one() {
+    fn repeats_find_an_intermittent_failure() {
         let search = |repeats| {
             let mut run = 0;
             smallest(8, |kept| {
@@ -178,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_run_that_fails_is_the_last_repeat() {
+    fn repeats_stop_at_the_first_failure() {
         let runs_of = |answers: &[Trial]| {
             let mut answers = answers.iter();
             let trial = repeated(3, || *answers.next().unwrap());

@@ -1,4 +1,4 @@
-//! Tries candidates with real drills, each in a folder of its own, within a budget of runs and of time.
+//! Trial runs of candidates: real drills, each in its own folder, within a budget of runs and time.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -23,7 +23,7 @@ pub(super) struct Trials<'a> {
     pub(super) binaries: &'a Binaries,
     pub(super) interrupt: &'a Interrupt,
     pub(super) seed: u64,
-    /// One of these invariants must be broken for a run to count as the same failure.
+    /// A run reproduces the failure if it violates one of these checks.
     pub(super) named: BTreeSet<String>,
     /// Holds a folder for each run.
     pub(super) folder: PathBuf,
@@ -33,41 +33,43 @@ pub(super) struct Trials<'a> {
     pub(super) tally: Tally,
 }
 
-/// What came of the runs so far.
+/// Results of the runs so far.
 #[derive(Default)]
 pub(super) struct Tally {
     pub(super) candidates: u32,
     pub(super) runs: u32,
-    /// Of the runs, those that could be judged; why the last other one could not.
+    /// Runs that could be checked. `failure` is the error of the last run that the tool could not
+    /// finish.
     pub(super) judged: u32,
     pub(super) failure: Option<anyhow::Error>,
-    /// Runs that were not judged for what was broken: the search goes on as if they had held.
+    /// Runs without a conclusive result for the original violations. The search treats them as
+    /// passed.
     pub(super) unjudged: u32,
-    /// The candidate that was last seen to fail: the smallest so far, as the search only goes down.
+    /// The last candidate that failed. It is the smallest so far, because candidates only shrink.
     pub(super) smallest: Option<Smallest>,
-    /// Nothing more is tried, because of this.
+    /// The reason why no further run starts.
     pub(super) stopped: Option<Stopped>,
 }
 
 pub(super) struct Smallest {
     pub(super) scenario: Scenario,
-    /// Runs of it, of which the last failed.
+    /// Number of its runs, of which the last failed.
     pub(super) runs: u32,
-    /// What was broken in that one.
+    /// Checks that the last run violated.
     pub(super) violated: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stopped {
-    /// All runs, or all the time, are used up.
+    /// The budget of runs or time is used up.
     Budget,
     Interrupted,
-    /// A run left something on the machine: nothing that comes after it would mean anything.
+    /// A run left something on the machine, which would invalidate later runs.
     Residue,
 }
 
 impl Trials<'_> {
-    /// Runs a candidate until it fails, as often as it is to be repeated. `what`: for people.
+    /// Runs a candidate up to `repeats` times, until it fails. `what` describes it in the output.
     pub(super) fn of(&mut self, scenario: &Scenario, what: &str) -> Trial {
         self.tally.candidates += 1;
         say!("candidate {:<3} {what}", self.tally.candidates);
@@ -106,7 +108,7 @@ impl Trials<'_> {
                 self.tally.smallest = Some(Smallest { scenario: scenario.clone(), runs, violated });
                 (Trial::Fails, format!("fails: {}", judgement.violated.join(" ")))
             }
-            Exit::Violated => (Trial::Holds, format!("another failure: {}", violated())),
+            Exit::Violated => (Trial::Holds, format!("different failure: {}", violated())),
             Exit::Interrupted => {
                 self.tally.stopped = Some(Stopped::Interrupted);
                 (Trial::Untried, "interrupted".to_owned())
@@ -125,7 +127,7 @@ impl Trials<'_> {
 
     fn drill(&self, scenario: &Scenario, nth: u32) -> anyhow::Result<Judgement> {
         let text = as_file(scenario)?;
-        let scenario = Scenario::parse(&text).context("the candidate")?;
+        let scenario = Scenario::parse(&text).context("parsing the candidate scenario")?;
         let out = self.folder.join(format!("{:03}-{nth}", self.tally.candidates));
         let file = out.join("scenario.toml");
         let seed = self.seed;
@@ -133,13 +135,13 @@ impl Trials<'_> {
         let nodes = Nodes::Started(self.binaries.clone());
         let options = run::Options { scenario, text, seed, out: Some(out), nodes, live: Live::Nothing, metrics: None, command };
         let (folder, judgement) = drill(&options, self.interrupt)?;
-        // Dozens of runs: what the nodes stored would fill the disk.
+        // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
         Ok(judgement)
     }
 }
 
-/// Each of these checks was made, and was sure.
+/// Whether each of these checks ran and was conclusive.
 fn are_cleared(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
     named.iter().all(|id| findings.iter().any(|finding| finding.id == *id && finding.inconclusive.is_empty()))
 }
@@ -165,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_run_that_breaks_what_was_broken_before_fails() {
+    fn only_the_original_violations_count_as_failure() {
         let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
         let (scenario, _) = Scenario::load("smoke").unwrap();
         for (exit, violated, expected, stopped) in [
@@ -188,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_tried_beyond_the_budget() {
+    fn no_run_starts_beyond_the_budget() {
         let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut without_runs = trials(&binaries, &interrupt, 0);
@@ -200,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn one_unsure_check_of_those_that_were_broken_clears_nothing() {
+    fn inconclusive_or_missing_check_does_not_clear_a_candidate() {
         let named = ["V1".to_owned(), "V11".to_owned()].into();
         let mut findings = [Finding::new("V1", ""), Finding::new("V11", "")];
         assert!(are_cleared(&named, &findings) && !are_cleared(&named, &findings[..1]));
@@ -209,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_the_tool_or_a_guard_ended_is_counted_as_unjudged() {
+    fn aborted_runs_count_as_unchecked() {
         let (binaries, interrupt) = (Binaries::sound("no-node".into(), "no-tool".into()), Interrupt::never());
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut trials = trials(&binaries, &interrupt, 100);

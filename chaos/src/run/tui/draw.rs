@@ -1,7 +1,8 @@
-//! Puts a [`Model`] on a frame: the same model and size, the same picture.
+//! Rendering of a [`Model`]. The picture depends only on the model and the terminal's size.
 //!
-//! Nothing is said by colour alone, as there may be none (`NO_COLOR`). What does not fit is left out from below, curves first; a
-//! terminal too small for the panels gets a few lines.
+//! Colour never carries information alone, because `NO_COLOR` may disable it. Panels that do not
+//! fit are dropped from the bottom, sparklines first. A terminal that is too small for panels gets
+//! a few plain lines.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -13,21 +14,21 @@ use super::model::{Light, Model, NodeRow, NodeState, Shows};
 use crate::history::NodeRole;
 use crate::host::network::Passage;
 
-/// Of a run, in their order.
+/// The phases of a run, in order.
 const PHASES: [&str; 9] = ["start", "warm-up", "faults", "heal", "ask", "drain", "scan", "stop", "end"];
-/// Of a terminal that has room for panels.
+/// Smallest terminal that gets panels.
 const PANELS_WIDTH_MIN: u16 = 70;
 const PANELS_HEIGHT_MIN: u16 = 18;
 const TITLE_AND_FAULTS_HEIGHT_MIN: u16 = 5;
 
-/// Colours, if there are to be any.
+/// Text styles, with or without colour.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Paint {
     pub(super) is_coloured: bool,
 }
 
 impl Paint {
-    /// <https://no-color.org>: set, and not to nothing.
+    /// Disables colour if `NO_COLOR` is set and not empty; see <https://no-color.org>.
     #[must_use]
     pub(super) fn of_environment() -> Self {
         Self { is_coloured: std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()) }
@@ -61,7 +62,7 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Paint) {
         return frame.render_widget(Paragraph::new(few_lines(model, paint)), area);
     }
     let rows = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
-    // A title and the names of the columns.
+    // Two more rows hold the title and the column names.
     let nodes_height = rows(model.nodes.len() + 2);
     let heights = [
         Constraint::Length(2),
@@ -79,10 +80,10 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Paint) {
     draw_links(frame, links, model, paint);
     frame.render_widget(Paragraph::new(fault_lines(model, paint)).block(panel("faults and guards")), faults);
     let lines: Vec<Line> = model.lights.iter().map(|light| light_line(light, paint)).collect();
-    frame.render_widget(Paragraph::new(lines).block(panel("invariants (a hint: the judge decides)")), lights);
+    frame.render_widget(Paragraph::new(lines).block(panel("invariants (hints only; the checker decides)")), lights);
     draw_rate(frame, rate, model, paint);
     draw_p99(frame, p99, model, paint);
-    frame.render_widget(Line::styled("q or Ctrl-C ends the run and heals", Paint::faint()), foot);
+    frame.render_widget(Line::styled("q or Ctrl-C ends the run and cleans up", Paint::faint()), foot);
 }
 
 fn panel(title: impl Into<String>) -> Block<'static> {
@@ -109,14 +110,14 @@ fn phases(model: &Model) -> Line<'static> {
 fn state(state: NodeState, paint: Paint) -> Span<'static> {
     match state {
         NodeState::Up => Span::styled("up", paint.good()),
-        NodeState::Cut => Span::styled("cut off", paint.warning()),
+        NodeState::Cut => Span::styled("isolated", paint.warning()),
         NodeState::Paused => Span::styled("paused", paint.warning()),
-        NodeState::Silent => Span::styled("silent", paint.warning()),
+        NodeState::Silent => Span::styled("no reply", paint.warning()),
         NodeState::Down => Span::styled("down", paint.bad()),
     }
 }
 
-/// And the id under which it is a member, once that is another.
+/// The node's number, and its member id if that differs.
 fn name(row: &NodeRow) -> String {
     let node = u64::from(row.node);
     let member = row.said.map(|said| said.member).filter(|member| ![0, node].contains(member));
@@ -127,7 +128,7 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     let heads = ["node", "state", "role", "term", "last", "committed", "applied", "behind", "snapshot"];
     let row = |row: &NodeRow| {
         let mut cells = vec![Cell::from(name(row)), Cell::from(state(row.state, paint))];
-        // What it said before it fell silent is old, and looks it.
+        // The last status of an unresponsive node is stale, so it is dimmed.
         let style = if row.state.answers() { Style::new() } else { Paint::faint() };
         if let Some(said) = &row.said {
             let name = said.role.name();
@@ -142,7 +143,7 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     let widths = [4, 8, 9, 5, 9, 9, 9, 7, 9].map(Constraint::Length);
     let table = Table::new(model.nodes.iter().map(row), widths)
         .header(Row::new(heads).style(Paint::faint()))
-        .block(panel("nodes (a faint row is what was last said)"));
+        .block(panel("nodes (a dimmed row is the last known status)"));
     frame.render_widget(table, area);
 }
 
@@ -178,10 +179,11 @@ fn fault_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
     let faults = &model.faults;
     let mut lines = Vec::new();
     match faults.on.is_empty() {
-        true => lines.push(Line::styled("none is on", Paint::faint())),
+        true => lines.push(Line::styled("no active fault", Paint::faint())),
         false => lines.extend(faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning()))),
     }
-    lines.push(Line::raw(format!("landed {} of {} planned, {} required", faults.landed, faults.planned, faults.required)));
+    lines
+        .push(Line::raw(format!("took effect: {} of {} planned, {} required", faults.landed, faults.planned, faults.required)));
     let traffic = &model.traffic;
     let unknown = format!("unknown {}", traffic.unknown);
     let unknown = if traffic.unknown > 0 { Span::styled(unknown, paint.warning()) } else { Span::raw(unknown) };
@@ -213,7 +215,7 @@ fn newest<T: Copy>(values: impl DoubleEndedIterator<Item = T>, area: Rect) -> Ve
 fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     let values = &model.traffic.issued_per_s;
     let (now, max) = (values.back().copied().unwrap_or_default(), values.iter().max().copied().unwrap_or_default());
-    let block = panel(format!("orders/s {now}, at most {max} in a minute"));
+    let block = panel(format!("orders/s {now}, 1-min peak {max}"));
     let curve = Sparkline::default().block(block).style(paint.good()).data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
@@ -222,12 +224,12 @@ fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     let values = &model.traffic.p99_ms;
     let now = values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let max = values.iter().flatten().max().copied().unwrap_or_default();
-    let block = panel(format!("p99 {now}, at most {max} ms in a minute"));
+    let block = panel(format!("p99 {now}, 1-min peak {max} ms"));
     let curve = Sparkline::default().block(block).style(paint.warning()).data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
 
-/// What matters most first: the rest is cut off.
+/// The compact view. The most important lines come first, because the rest may not fit.
 fn few_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
     let traffic = &model.traffic;
     let rate = traffic.issued_per_s.back().copied().unwrap_or_default();
@@ -242,7 +244,7 @@ fn few_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
     };
     lines.extend(model.nodes.iter().map(node));
     lines.extend(model.faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning())));
-    lines.push(Line::raw(format!("unknown {}  landed {}/{}", traffic.unknown, model.faults.landed, model.faults.required)));
+    lines.push(Line::raw(format!("unknown {}  faults {}/{}", traffic.unknown, model.faults.landed, model.faults.required)));
     lines
 }
 

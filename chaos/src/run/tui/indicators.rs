@@ -1,22 +1,24 @@
-//! Lights for the invariants that can be watched from what the nodes say of themselves: a hint while the run lasts.
+//! Live indicators for the invariants that can be estimated from the nodes' status.
 //!
-//! A red light stays red. It is no verdict: the judge has every sample and the log, and these have a few looks a second.
+//! A red indicator stays red. It is only a hint: indicators see a few polls a second, whereas the
+//! checker has every sample and the log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::model::{Light, Shows};
+use crate::checks::invariant::Invariant;
 use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
 
-/// Log indexes whose digests are remembered: those of some twenty minutes.
+/// Log indexes whose digests are remembered: about twenty minutes' worth.
 const DIGESTS_MAX: usize = 16_384;
 
 type Statuses = [(u16, GetStatusResponse)];
 
-/// What the light of V14 goes by.
+/// Input of the V14 indicator.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Writes {
-    /// Buyers come, and a majority is there that no fault keeps from working.
+    /// Buyers are arriving, and a majority is unaffected by faults.
     pub(super) are_due: bool,
     /// Writes acknowledged since the start of the run.
     pub(super) acknowledged: u64,
@@ -27,8 +29,8 @@ pub(super) struct Lights {
     digests: Digests,
     money: Money,
     writes: Quickness,
-    /// By invariant: when it was first seen broken, and what was seen.
-    broken: BTreeMap<&'static str, (Duration, String)>,
+    /// The time and description of each invariant's first violation.
+    broken: BTreeMap<Invariant, (Duration, String)>,
 }
 
 impl Lights {
@@ -45,10 +47,10 @@ impl Lights {
 
     pub(super) fn look(&mut self, at: Duration, statuses: &Statuses, writes: Writes) {
         let seen = [
-            ("V16", self.leaders.look(statuses)),
-            ("V13", self.digests.look(statuses)),
-            ("V6", self.money.look(statuses)),
-            ("V14", self.writes.look(at, writes)),
+            (Invariant::RaftSafety, self.leaders.look(statuses)),
+            (Invariant::ReplicasAgree, self.digests.look(statuses)),
+            (Invariant::MoneyBalances, self.money.look(statuses)),
+            (Invariant::Recovery, self.writes.look(at, writes)),
         ];
         for (invariant, seen) in seen {
             if let Some(seen) = seen {
@@ -58,15 +60,15 @@ impl Lights {
     }
 
     pub(super) fn shown(&self) -> Vec<Light> {
-        let light = |invariant, what, so_far| {
-            let broken = self.broken.get(invariant).map(|(at, seen)| Shows::Broken { at: *at, seen: seen.clone() });
-            Light { invariant, what, shows: broken.unwrap_or(so_far) }
+        let light = |invariant: Invariant, what, so_far| {
+            let broken = self.broken.get(&invariant).map(|(at, seen)| Shows::Broken { at: *at, seen: seen.clone() });
+            Light { invariant: invariant.id(), what, shows: broken.unwrap_or(so_far) }
         };
         vec![
-            light("V16", "one leader a term", self.leaders.shows()),
-            light("V13", "same digest at same index", self.digests.shows()),
-            light("V6", "money adds up", self.money.shows()),
-            light("V14", "writes are soon back", self.writes.shows()),
+            light(Invariant::RaftSafety, "one leader per term", self.leaders.shows()),
+            light(Invariant::ReplicasAgree, "same digest at same index", self.digests.shows()),
+            light(Invariant::MoneyBalances, "money adds up", self.money.shows()),
+            light(Invariant::Recovery, "writes resume in time", self.writes.shows()),
         ]
     }
 }
@@ -75,7 +77,7 @@ impl Lights {
 #[derive(Default)]
 struct Leaders {
     of_terms: BTreeMap<u64, u64>,
-    /// Of each member: a node that lost its disk comes back as another.
+    /// The last term of each member id. A node that lost its disk rejoins under a new id.
     terms: BTreeMap<u64, u64>,
 }
 
@@ -87,7 +89,7 @@ impl Leaders {
 
     fn look_at(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
         let (term, member) = (status.term, status.node_id);
-        // Who is of no cluster has no term; a disk that was emptied may be why.
+        // An uninitialised node has no term. Its disk may have been wiped.
         if status.role() == NodeRole::Uninitialized {
             return None;
         }
@@ -98,7 +100,7 @@ impl Leaders {
         let GetStatusResponse { purged_index, snapshot_index, applied_index, committed_index, last_log_index, .. } = *status;
         let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
         if !order.is_sorted() {
-            return Some(format!("node {node}: purged, snapshot, applied, committed, last are {order:?}"));
+            return Some(format!("node {node}: purged, snapshot, applied, committed, last are out of order: {order:?}"));
         }
         let leader = match status.role() {
             NodeRole::Leader => member,
@@ -150,8 +152,8 @@ impl Digests {
 
     fn shows(&self) -> Shows {
         match self.compared {
-            0 => Shows::Nothing("no two nodes were seen at one index".to_owned()),
-            compared => Shows::Held(format!("compared: {compared}")),
+            0 => Shows::Nothing("no two nodes seen at the same index yet".to_owned()),
+            compared => Shows::Held(format!("digests compared: {compared}")),
         }
     }
 }
@@ -171,7 +173,7 @@ impl Money {
             let missing_idr = missing_idr(totals);
             if missing_idr != 0 {
                 let index = status.applied_index;
-                wrong = wrong.or(Some(format!("node {node} at index {index}: {missing_idr} IDR are in no sum")));
+                wrong = wrong.or(Some(format!("node {node} at index {index}: {missing_idr} IDR unaccounted for")));
             }
         }
         wrong
@@ -179,24 +181,25 @@ impl Money {
 
     fn shows(&self) -> Shows {
         match self.sums {
-            0 => Shows::Nothing("no sums yet".to_owned()),
-            sums => Shows::Held(format!("sums: {sums}")),
+            0 => Shows::Nothing("no totals yet".to_owned()),
+            sums => Shows::Held(format!("totals checked: {sums}")),
         }
     }
 }
 
-/// What was received and is neither issued for, held, due, nor paid back. Of sums that nobody has checked, so it may be anything.
+/// Money received minus money issued, held, due and refunded. The totals are untrusted, so the
+/// result can have any size and sign.
 fn missing_idr(totals: &Totals) -> i128 {
     let spent = [totals.issued_value_idr, totals.held_idr, totals.refund_due_idr, totals.refunded_idr];
     i128::from(totals.received_idr) - spent.into_iter().map(i128::from).sum::<i128>()
 }
 
-/// V14, its first half: from when a majority can work, a write is acknowledged within the bound.
+/// The first half of V14: once a majority is healthy, a write is acknowledged within the bound.
 #[derive(Default)]
 struct Quickness {
     first_success: Duration,
     acknowledged: u64,
-    /// Since when a write is due: the last acknowledgement, or the moment from which a majority could work.
+    /// Start of the wait: the last acknowledgement, or the time at which a majority became healthy.
     due_since: Option<Duration>,
     waited: Duration,
 }
@@ -211,17 +214,17 @@ impl Quickness {
         let since = if is_news { at } else { self.due_since.unwrap_or(at) };
         self.due_since = Some(since);
         self.waited = at.saturating_sub(since);
-        // Within the bound is in time, at it too.
+        // The bound is inclusive.
         (self.waited > self.first_success).then(|| {
             let allowed = humantime::format_duration(self.first_success);
-            format!("a majority could work, and acknowledged nothing for more than {allowed}")
+            format!("a healthy majority acknowledged no write for more than {allowed}")
         })
     }
 
     fn shows(&self) -> Shows {
         match self.due_since {
-            None => Shows::Nothing("nobody buys, or a fault has taken the majority".to_owned()),
-            Some(_) => Shows::Held(format!("last acknowledged {:.1} s ago", self.waited.as_secs_f64())),
+            None => Shows::Nothing("no traffic, or no healthy majority".to_owned()),
+            Some(_) => Shows::Held(format!("last write acknowledged {:.1} s ago", self.waited.as_secs_f64())),
         }
     }
 }
@@ -240,7 +243,7 @@ mod tests {
         &lights.iter().find(|light| light.invariant == invariant).unwrap().shows
     }
 
-    /// What one light shows after looks a second apart.
+    /// The state of one indicator after polls that are a second apart.
     fn after(invariant: &str, looks: &[Vec<(u16, GetStatusResponse)>]) -> Shows {
         let mut lights = Lights::new(at(5));
         for (second, statuses) in (0..).zip(looks) {
@@ -254,13 +257,13 @@ mod tests {
     }
 
     #[test]
-    fn before_anybody_says_anything_every_light_is_grey() {
+    fn indicators_start_grey() {
         let lights = Lights::new(at(5)).shown();
         assert!(lights.iter().all(|light| matches!(light.shows, Shows::Nothing(_))), "{lights:?}");
     }
 
     #[test]
-    fn two_leaders_of_one_term_are_red_and_of_two_terms_are_not() {
+    fn raft_safety_violations_turn_red() {
         let leads = |node_id, term| {
             let role = NodeRole::Leader.into();
             (u16::try_from(node_id).unwrap(), GetStatusResponse { node_id, term, role, ..GetStatusResponse::default() })
@@ -278,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_lost_its_disk_and_comes_back_as_another_member_is_not_red() {
+    fn wiped_node_with_new_id_is_not_red() {
         let says = |node_id, term, role: NodeRole| {
             vec![(3, GetStatusResponse { node_id, term, role: role.into(), ..GetStatusResponse::default() })]
         };
@@ -289,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_that_differ_at_one_index_are_red() {
+    fn different_digests_at_one_index_turn_red() {
         let has = |applied_index, digest: &str| GetStatusResponse {
             applied_index,
             digest: digest.to_owned(),
@@ -302,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn money_that_is_in_no_sum_is_red() {
+    fn unaccounted_money_turns_red() {
         let sums = |received_idr| GetStatusResponse {
             totals: Some(Totals {
                 received_idr,
@@ -315,10 +318,11 @@ mod tests {
             ..GetStatusResponse::default()
         };
         assert!(matches!(after("V6", &[vec![(1, sums(100))]]), Shows::Held(_)));
-        assert_eq!(after("V6", &[vec![(1, sums(101))]]), broken(0, "node 1 at index 0: 1 IDR are in no sum"));
+        assert_eq!(after("V6", &[vec![(1, sums(101))]]), broken(0, "node 1 at index 0: 1 IDR unaccounted for"));
     }
 
-    /// What the light of V14 shows after looks: the second, whether writes are due, and how many were acknowledged.
+    /// The state of the V14 indicator after polls: the second, whether writes are due, and the
+    /// number acknowledged.
     fn writes(looks: &[(u64, bool, u64)]) -> Shows {
         let mut lights = Lights::new(at(5));
         for &(second, are_due, acknowledged) in looks {
@@ -328,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_that_acknowledges_nothing_for_longer_than_the_bound_is_red() {
+    fn stalled_healthy_majority_turns_red() {
         let held = |looks: &[_]| matches!(writes(looks), Shows::Held(_));
         assert!(held(&[(0, true, 0), (5, true, 0)]), "at the bound is in time");
         assert!(matches!(writes(&[(0, true, 0), (6, true, 0)]), Shows::Broken { at, .. } if at.as_secs() == 6));

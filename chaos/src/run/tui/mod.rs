@@ -1,9 +1,10 @@
-//! The run on the whole of a terminal, for the person who sits at it: who leads, who lags, who is cut off from whom, how quick it
-//! is, and a light for each invariant that can be watched meanwhile.
+//! Full-screen terminal view of a run: leader, lag, partitions, throughput, and invariant
+//! indicators.
 //!
-//! `watcher` looks at the run a few times a second and makes a [`model`] of it, `draw` puts that on a frame, `screen` is the
-//! terminal. Nothing here is evidence: what the view asks of the nodes is not in the history, and a red light of `lights` is a hint.
-//! Without a terminal there is the line a second of [`crate::run::progress`], which takes over too when the view ends early.
+//! `watcher` polls the run a few times a second and builds a [`model`], `draw` renders it, and
+//! `screen` owns the terminal. Nothing here is evidence: the view's calls are not in the history,
+//! and a red indicator is only a hint. [`crate::run::progress`] takes over when there is no
+//! terminal or the view ends early.
 
 mod draw;
 mod indicators;
@@ -24,10 +25,10 @@ use watcher::Watcher;
 pub use screen::is_there;
 pub use watcher::Watched;
 
-/// Between two looks at the run.
+/// Refresh interval of the view.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Shows the run until this is dropped, if it is to be shown so.
+/// Displays the run until the future is dropped, if the full-screen view is selected.
 pub async fn show(run: &Watched<'_>) -> Infallible {
     if run.progress.live() == Live::Screen {
         match Screen::take() {
@@ -36,13 +37,13 @@ pub async fn show(run: &Watched<'_>) -> Infallible {
                 watch(run, screen).await;
                 run.progress.is_on_screen(false);
             }
-            Err(error) => run.progress.say(&format!("no full-screen view: {error}")),
+            Err(error) => run.progress.say(&format!("cannot open the full-screen view: {error}")),
         }
     }
     pending().await
 }
 
-/// Returns when the terminal is not the view's any more.
+/// Returns when the view has lost the terminal.
 async fn watch(run: &Watched<'_>, screen: Screen) {
     let mut watcher = Watcher::new(run);
     let mut ticks = interval(LOOK_INTERVAL);

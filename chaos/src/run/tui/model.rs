@@ -1,4 +1,4 @@
-//! What is on the screen, and nothing of how it looks. It is made by `watcher` and drawn by `draw`.
+//! View model of the terminal view. `watcher` builds it and `draw` renders it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::history::NodeRole;
 use crate::host::network::{Direction, Passage};
 
-/// Seconds that the two curves show.
+/// Seconds that the two sparklines cover.
 pub const CURVE_SECONDS: usize = 60;
 
 #[derive(Debug, Clone, Default)]
@@ -14,14 +14,14 @@ pub struct Model {
     /// The scenario's name and the seed.
     pub title: String,
     pub phase: &'static str,
-    /// On the run's clock, as every other moment here.
+    /// By the run's clock, like every other time here.
     pub elapsed: Duration,
     pub nodes: Vec<NodeRow>,
-    /// `None`: the nodes call each other without a network of the tool's.
+    /// `None` if the nodes connect directly, without the tool's network.
     pub links: Option<BTreeMap<Direction, Passage>>,
     pub faults: Faults,
     pub traffic: Traffic,
-    /// How far the run is from its guards; a line each.
+    /// One line for each guard, with its current value and its limit.
     pub guards: Vec<String>,
     pub lights: Vec<Light>,
 }
@@ -30,18 +30,18 @@ pub struct Model {
 pub struct NodeRow {
     pub node: u16,
     pub state: NodeState,
-    /// What it last said of itself: now, if its state says that it answers.
+    /// The node's last status, which is current if the node responds.
     pub said: Option<Said>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum NodeState {
     Up,
-    /// Nothing passes between it and any other, one way at least. It answers its operators all the same.
+    /// Isolated from all peers in at least one direction. It still responds to admin calls.
     Cut,
     /// A fault stopped its process.
     Paused,
-    /// There is a process, and it does not answer.
+    /// The process is running but does not respond.
     Silent,
     #[default]
     Down,
@@ -56,7 +56,7 @@ impl NodeState {
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Said {
-    /// The id under which it is a member: another than the node's once it has lost its disk.
+    /// The member id, which differs from the node's number after it has lost its disk.
     pub member: u64,
     pub role: NodeRole,
     pub term: u64,
@@ -64,13 +64,13 @@ pub struct Said {
     pub committed_index: u64,
     pub applied_index: u64,
     pub snapshot_index: u64,
-    /// Entries of the longest log that it has not applied.
+    /// Entries of the longest log that this node has not applied.
     pub behind: u64,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct Faults {
-    /// Those that are on: number, kind, who is hit, since when, whether it was seen to hurt.
+    /// One line for each active fault: number, kind, targets, age, and whether it took effect.
     pub on: Vec<String>,
     pub landed: usize,
     pub planned: usize,
@@ -81,7 +81,7 @@ pub struct Faults {
 pub struct Traffic {
     /// Orders issued in each of the last seconds, the newest last.
     pub issued_per_s: VecDeque<u64>,
-    /// Of each second; `None` if no order was answered in it.
+    /// The p99 of each second; `None` if no order got a response in it.
     pub p99_ms: VecDeque<Option<u64>>,
     pub placed: u64,
     pub issued: u64,
@@ -91,10 +91,10 @@ pub struct Traffic {
     pub shed: u64,
 }
 
-/// What can be said of an invariant while the run lasts. The judge decides, from the history.
+/// Live estimate of one invariant. The checker decides later, from the history.
 #[derive(Debug, Clone)]
 pub struct Light {
-    /// As in the verdict.
+    /// The invariant's id.
     pub invariant: &'static str,
     pub what: &'static str,
     pub shows: Shows,
@@ -102,10 +102,10 @@ pub struct Light {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Shows {
-    /// Nothing can be said: why.
+    /// There is no data, for this reason.
     Nothing(String),
-    /// Held so far: what was looked at.
+    /// The invariant has held so far, over this evidence.
     Held(String),
-    /// It stays on: since when, and what was seen.
+    /// The first violation and its time. This state is final.
     Broken { at: Duration, seen: String },
 }

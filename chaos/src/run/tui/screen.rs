@@ -1,12 +1,12 @@
-//! The terminal: taken over when the view begins, and given back as it was however the run ends.
+//! Ownership of the terminal: takes it over for the view, and restores it however the run ends.
 //!
-//! A thread of its own draws and reads keys: a terminal that stands still must not keep a fault waiting. It is given back when
-//! [`Screen`] is dropped, when drawing fails, and before a panic prints; then the view is over for good, and what is printed
-//! afterwards is on the terminal's own screen.
+//! A dedicated thread draws and reads keys, so that a stalled terminal cannot delay a fault. The
+//! terminal is restored when [`Screen`] is dropped, when drawing fails, and before a panic prints.
+//! The view never reopens, and later output goes to the normal screen.
 //!
-//! In the terminal's raw mode Ctrl-C is a key. It is made the signal that it would have been, to whom it would have gone, so
-//! [`crate::run::interrupt`] needs to know nothing of it. Keys are read here and not by crossterm, whose reader never returns from a
-//! terminal that is gone.
+//! In raw mode Ctrl-C is an ordinary key. This module sends the signal that the terminal would have
+//! sent, to the same processes, so [`crate::run::interrupt`] needs no special case. It reads keys
+//! itself because crossterm's reader never returns once the terminal is closed.
 
 use std::fs::File;
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Read, Stderr, stderr, stdin, stdout};
@@ -30,19 +30,20 @@ use ratatui::crossterm::terminal::{EnterAlternateScreen, LeaveAlternateScreen, d
 use super::draw::{Paint, draw};
 use super::model::Model;
 
-/// Between two looks for a key.
+/// Polling interval of the keyboard.
 const KEY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Whether a person sits at this tool: all that it says goes to a terminal that can do more than lines, whose keys are the tool's.
+/// Whether the view can open: all standard streams are a capable terminal, and the tool is in its
+/// foreground.
 #[must_use]
 pub fn is_there() -> bool {
     let are_terminals = stdin().is_terminal() && stdout().is_terminal() && stderr().is_terminal();
     let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
-    // Who is in the background is stopped when it touches the terminal.
+    // A background process is stopped when it touches the terminal.
     are_terminals && !is_dumb && tcgetpgrp(stdin()).is_ok_and(|foreground| foreground == getpgrp())
 }
 
-/// The view is over: its terminal is given back.
+/// The view has ended, and the terminal is restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Over;
 
@@ -55,18 +56,18 @@ pub(super) struct Screen {
 
 impl Screen {
     /// # Errors
-    /// The terminal refuses.
+    /// The terminal cannot be configured.
     pub(super) fn take() -> io::Result<Self> {
         let is_taken = Arc::new(AtomicBool::new(true));
         give_back_before_panics_print(Arc::clone(&is_taken));
-        // From here on it gives back, also if it fails half-way.
+        // From here on, dropping `screen` restores the terminal if a later step fails.
         let mut screen = Self { is_taken: Arc::clone(&is_taken), models: None, thread: None };
         enable_raw_mode()?;
         execute!(stderr(), EnterAlternateScreen)?;
         let terminal = Terminal::new(CrosstermBackend::new(BufWriter::new(stderr())))?;
         let (models, to_draw) = sync_channel(1);
         let work = move || {
-            // Whether the run or the terminal ended it, there is nothing more to show.
+            // The view is over, whether the run or the terminal ended it.
             let _ended = show(terminal, &to_draw, &is_taken);
             give_back(&is_taken);
         };
@@ -75,7 +76,7 @@ impl Screen {
         Ok(screen)
     }
 
-    /// Does not wait: one that comes while the last is still being drawn is left out.
+    /// Sends a frame without waiting. The frame is dropped if the previous one is still pending.
     ///
     /// # Errors
     /// The view is over.
@@ -90,13 +91,13 @@ impl Screen {
 impl Drop for Screen {
     fn drop(&mut self) {
         self.models = None;
-        // One that panicked has given the terminal back.
+        // A thread that panicked has already restored the terminal.
         let _ended = self.thread.take().map(JoinHandle::join);
         give_back(&self.is_taken);
     }
 }
 
-/// Returns when the run is over, the terminal is gone, or a panic has given it back.
+/// Draws until the run ends, the terminal is closed, or a panic restores it.
 fn show(
     mut terminal: Terminal<CrosstermBackend<BufWriter<Stderr>>>,
     models: &Receiver<Box<Model>>,
@@ -117,24 +118,25 @@ fn show(
             return Ok(());
         }
         if let Some(model) = model {
-            // It asks for the terminal's size each time.
+            // This queries the terminal's size each time.
             terminal.draw(|frame| draw(frame, &model, paint))?;
         }
     }
 }
 
-/// What is typed. Opened anew, because whoever shares standard input does not expect reads that do not wait.
+/// Keyboard input. It opens the terminal separately, because other users of standard input do not
+/// expect non-blocking reads.
 struct Keys(File);
 
 impl Keys {
     fn open() -> io::Result<Self> {
         let terminal = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open("/dev/tty")?;
-        // Typed before there was a view, it was not meant for it.
+        // Discard what was typed before the view opened.
         tcflush(&terminal, FlushArg::TCIFLUSH)?;
         Ok(Self(terminal))
     }
 
-    /// Whether somebody wants the run to end.
+    /// Whether the user asked to end the run.
     ///
     /// # Errors
     /// The terminal is gone.
@@ -149,22 +151,22 @@ impl Keys {
     }
 }
 
-/// A `q` within more is a paste, or a key that is a sequence.
+/// A `q` among other bytes is part of a paste or an escape sequence.
 fn is_end(typed: &[u8]) -> bool {
     const CONTROL_C: u8 = 3;
     typed.contains(&CONTROL_C) || typed == b"q"
 }
 
-/// As the terminal would have done: to the whole process group in its foreground.
+/// Sends SIGINT to the foreground process group, as the terminal would.
 fn interrupt() -> io::Result<()> {
     const OWN_GROUP: Pid = Pid::from_raw(0);
     Ok(kill(OWN_GROUP, Signal::SIGINT)?)
 }
 
-/// Nothing if it was given back before.
+/// Restores the terminal, unless that was already done.
 fn give_back(is_taken: &AtomicBool) {
     if is_taken.swap(false, Ordering::SeqCst) {
-        // A terminal that is gone needs nothing.
+        // A closed terminal needs no restoring.
         let _gone = execute!(stderr(), LeaveAlternateScreen, Show);
         let _gone = disable_raw_mode();
     }
@@ -185,7 +187,7 @@ mod tests {
 
     const IN_A_TERMINAL: &str = "STAMPEDE_TEST_IN_A_TERMINAL";
 
-    /// In a terminal, where the test below runs it: a task of the run panics while the view is on.
+    /// Helper that the next test runs in a terminal: a task panics while the view is open.
     #[test]
     fn in_a_terminal() {
         if std::env::var_os(IN_A_TERMINAL).is_none() {
@@ -205,9 +207,9 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_is_told_on_the_terminals_own_screen_and_ends_the_view() {
+    fn panic_restores_the_terminal_before_printing() {
         let folder = tempfile::tempdir().unwrap();
-        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact view::screen::tests::in_a_terminal --nocapture; \
+        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact run::tui::screen::tests::in_a_terminal --nocapture; \
                     echo code $?; stty -a > after";
         let mut script = std::process::Command::new("script");
         script.args(["--quiet", "--command", test, "/dev/null"]).stdin(std::process::Stdio::null()).current_dir(&folder);
@@ -224,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn q_and_ctrl_c_end_the_run_and_other_keys_do_not() {
+    fn only_q_and_ctrl_c_end_the_run() {
         assert!(is_end(b"q") && is_end(b"\x03") && is_end(b"abc\x03"));
         assert!(!is_end(b"c") && !is_end(b"\x1bOq") && !is_end(b"a quick brown fox"));
     }

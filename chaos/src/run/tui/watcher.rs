@@ -1,4 +1,4 @@
-//! Looks at the run and makes of it what is on the screen.
+//! Poller that builds the view's [`Model`] from the state of the run.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering;
@@ -16,12 +16,12 @@ use crate::run::progress::Progress;
 use crate::scenario::{FaultKind, Scenario};
 use crate::traffic::Gauges;
 
-/// Phases in which buyers come.
+/// Phases in which buyers arrive.
 const PHASES_WITH_BUYERS: [&str; 2] = ["warm-up", "faults"];
 const PAUSES: [FaultKind; 2] = [FaultKind::PauseLeader, FaultKind::PauseFollower];
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The run's own parts, to look at.
+/// The parts of a run that the view reads.
 pub struct Watched<'a> {
     pub scenario: &'a Scenario,
     pub seed: u64,
@@ -44,7 +44,7 @@ impl<'a> Watcher<'a> {
     pub(super) fn new(run: &'a Watched<'a>) -> Self {
         let plan = faults::plan::plan(run.scenario, run.seed);
         let planned = plan.faults.len() + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
-        // Of a condition, all faults of a round that must have landed.
+        // A condition requires every fault of each required round to take effect.
         let rounds = |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
         let by_conditions = plan.when.iter().map(|when| rounds(when.required, when.rounds.first().map_or(0, Vec::len)));
         let required = run.scenario.required.faults.values().copied().chain(by_conditions).sum();
@@ -135,7 +135,7 @@ impl<'a> Watcher<'a> {
 /// A value for each of the last seconds.
 #[derive(Default)]
 struct Curves {
-    /// When the last second was taken, and what was issued by then.
+    /// The time of the last sample, and the number of orders issued by then.
     taken: (Duration, u64),
     issued_per_s: VecDeque<u64>,
     p99_ms: VecDeque<Option<u64>>,
@@ -148,7 +148,7 @@ impl Curves {
 
     fn add(&mut self, at: Duration, issued: u64, p99_ms: Option<u64>) {
         let (before, issued_before) = std::mem::replace(&mut self.taken, (at, issued));
-        // A look that came late covers more than a second.
+        // A late poll covers more than a second.
         let length_ms = u64::try_from(at.saturating_sub(before).as_millis()).unwrap_or(u64::MAX).max(1);
         self.issued_per_s.push_back((issued - issued_before) * 1_000 / length_ms);
         self.p99_ms.push_back(p99_ms);
@@ -172,7 +172,7 @@ fn said(status: &GetStatusResponse, longest: u64) -> Said {
     }
 }
 
-/// Hears none of the others, or is heard by none.
+/// Whether all links from the node, or all links to it, are cut.
 fn is_cut_off(node: u16, links: &BTreeMap<Direction, Passage>) -> bool {
     let all_cut = |is_its: &dyn Fn(&Direction) -> bool| {
         let mut its = links.iter().filter(|(direction, _)| is_its(direction)).peekable();
@@ -181,7 +181,8 @@ fn is_cut_off(node: u16, links: &BTreeMap<Direction, Passage>) -> bool {
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }
 
-/// A majority answers, no fault is on at any of it, and everything passes within it. (Whether it does work is what V14 is about.)
+/// Whether a majority responds, has no active fault, and has unimpaired links. V14 is about whether
+/// it then makes progress.
 fn can_work(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, Passage>>, on: &[FaultEvent]) -> bool {
     let is_whole = |row: &&NodeRow| row.state == NodeState::Up && on.iter().all(|event| event.node != row.node);
     let whole: Vec<u16> = nodes.iter().filter(is_whole).map(|row| row.node).collect();
@@ -190,16 +191,17 @@ fn can_work(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, Passage>>, on:
     whole.len() > nodes.len() / 2 && within.all(|(_, passage)| *passage == Passage::Free)
 }
 
-/// A line for each fault, with all whom it hits.
+/// One line for each fault, with all its targets.
 fn told(on: &[FaultEvent], at: Duration) -> Vec<String> {
     let line = |events: &[FaultEvent]| {
         let first = events.first()?;
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
         let since = events.iter().map(|event| event.at_ns).min().map(Duration::from_nanos).unwrap_or_default();
-        let is_felt = events.iter().any(|event| event.stage == FaultStage::Effective);
+        let is_effective = events.iter().any(|event| event.stage == FaultStage::Effective);
         let (fault, kind, nodes) = (first.fault, &first.kind, nodes.join(", "));
-        let (length, felt) = (at.saturating_sub(since).as_secs_f64(), if is_felt { "landed" } else { "not landed yet" });
-        Some(format!("{fault} {kind} at {nodes}, {length:.1} s, {felt}"))
+        let length = at.saturating_sub(since).as_secs_f64();
+        let state = if is_effective { "effective" } else { "no effect yet" };
+        Some(format!("{fault} {kind} on {nodes}, {length:.1} s, {state}"))
     };
     on.chunk_by(|a, b| a.fault == b.fault).filter_map(line).collect()
 }
@@ -224,12 +226,12 @@ mod tests {
     }
 
     #[test]
-    fn pauses_are_the_faults_that_pause() {
+    fn pause_kinds_pause_the_process() {
         assert!(PAUSES.iter().all(|kind| kind.hurt() == Hurt::Pauses));
     }
 
     #[test]
-    fn a_node_is_cut_off_if_it_hears_nobody_or_nobody_hears_it() {
+    fn node_is_isolated_if_cut_in_either_direction() {
         assert!(is_cut_off(1, &links(&[(1, 2), (1, 3)])), "it is mute");
         assert!(is_cut_off(1, &links(&[(2, 1), (3, 1)])), "it is deaf");
         assert!(!is_cut_off(1, &links(&[(1, 2), (3, 1)])));
@@ -237,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_can_work_that_no_fault_hits_and_within_which_everything_passes() {
+    fn healthy_majority_has_no_faults_and_no_cut_links() {
         use NodeState::{Cut, Down, Up};
         assert!(can_work(&rows([Up; 3]), None, &[]));
         assert!(can_work(&rows([Down, Up, Up]), Some(&links(&[])), &[]));
@@ -250,18 +252,18 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_told_once_with_all_whom_it_hits() {
+    fn fault_is_listed_once_with_all_targets() {
         let events = [
             on(3, "kill-all", 1, FaultStage::Effective),
             on(3, "kill-all", 2, FaultStage::Injected),
             on(4, "mute-leader", 2, FaultStage::Injected),
         ];
         let lines = told(&events, Duration::from_millis(2_500));
-        assert_eq!(lines, ["3 kill-all at 1, 2, 1.5 s, landed", "4 mute-leader at 2, 1.5 s, not landed yet"]);
+        assert_eq!(lines, ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]);
     }
 
     #[test]
-    fn a_late_look_makes_no_peak_and_the_curves_have_an_end() {
+    fn late_poll_causes_no_spike_and_history_is_bounded() {
         let mut curves = Curves::default();
         curves.add(Duration::from_secs(1), 100, Some(7));
         assert!(!curves.is_due(Duration::from_millis(1_900)) && curves.is_due(Duration::from_secs(2)));

@@ -1,4 +1,4 @@
-//! A drill that hurts disks is killed: none stays frozen or mounted.
+//! Clean-up after a killed drill with disk faults: no disk stays frozen or mounted.
 
 use stampede_chaos::host::undo::scan;
 
@@ -7,7 +7,7 @@ use super::moments::Moments;
 use crate::support::requires::has_disks;
 use crate::support::{node_program, shared, until, watchdog_of};
 
-/// Every disk there is, hurt all the time.
+/// Back-to-back disk faults.
 const STALLS: &str = r#"
 [[faults.random]]
 kind = "stall-disk-follower"
@@ -30,24 +30,24 @@ impl Drill {
 }
 
 #[test]
-fn of_a_drill_that_was_killed_nothing_stays() {
+fn watchdog_cleans_up_disks() {
     let _machine = shared();
     if !has_disks() {
         return;
     }
     let mut drill = Drill::of_disks();
-    drill.until("a disk stood still", Drill::is_frozen);
+    drill.until("a disk was frozen", Drill::is_frozen);
     Moments::from_printed_seed().wait(0..500);
     drill.tool.kill().unwrap();
     drill.tool.wait().unwrap();
-    // It has looked for a while whether anything more shows itself.
+    // The watchdog waits a while for orphans before it exits.
     until("the watchdog is done", || watchdog_of(&drill.run).is_none());
     assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
 }
 
-/// The disks are made one after the other, then the nodes are started: each is in the journal before it is there.
+/// The tool creates the disks one by one and then starts the nodes. It journals each step first.
 #[test]
-fn of_a_drill_that_was_killed_while_it_was_prepared_nothing_stays() {
+fn watchdog_cleans_up_after_a_kill_during_setup() {
     let _machine = shared();
     if !has_disks() {
         return;
@@ -65,13 +65,13 @@ fn of_a_drill_that_was_killed_while_it_was_prepared_nothing_stays() {
 }
 
 #[test]
-fn of_a_drill_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+fn heal_cleans_up_disks() {
     let _machine = shared();
     if !has_disks() {
         return;
     }
     let mut moments = Moments::from_printed_seed();
-    // While disks are made; and two moments in which others are hurt or not.
+    // Kill once while the disks are created, and twice at random times in the run.
     for after_ms in [0..500, 500..3_500, 3_500..6_000] {
         let mut drill = Drill::of_disks();
         drill.until("it had begun", |drill| drill.has_begun(1));
@@ -82,16 +82,16 @@ fn of_a_drill_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
 }
 
 #[test]
-fn a_disk_that_stood_still_when_tool_and_watchdog_were_killed_is_thawed_by_heal() {
+fn heal_thaws_a_frozen_disk() {
     let _machine = shared();
     if !has_disks() {
         return;
     }
     let stall = "[[faults.at]]\nkind = \"stall-disk-follower\"\nat = \"100ms\"\nlasts = \"8s\"\n";
     let mut drill = Drill::start(stall, None);
-    drill.until("a disk stood still", Drill::is_frozen);
+    drill.until("a disk was frozen", Drill::is_frozen);
     Moments::from_printed_seed().wait(100..500);
     drill.kill_both();
-    assert!(drill.is_frozen(), "nobody is left to thaw it");
+    assert!(drill.is_frozen(), "no process is left to thaw it");
     drill.heal();
 }

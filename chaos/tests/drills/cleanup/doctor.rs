@@ -1,4 +1,4 @@
-//! What `doctor` tries on the machine is taken back, whether it ends or is killed.
+//! Clean-up of the `doctor` command's probes, whether it finishes or is killed.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -9,7 +9,7 @@ use crate::support::requires::has_disks;
 use crate::support::{Killed, TOOL, shared, until, until_some, watchdog_of};
 
 #[test]
-fn of_a_doctor_that_was_killed_nothing_stays() {
+fn watchdog_cleans_up_after_a_killed_doctor() {
     let _machine = shared();
     if !has_disks() {
         return;
@@ -27,7 +27,7 @@ fn of_a_doctor_that_was_killed_nothing_stays() {
 }
 
 #[test]
-fn a_doctor_takes_back_what_it_tried() {
+fn doctor_cleans_up_its_probes() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let doctor = Command::new(TOOL).arg("doctor").current_dir(folder.path()).output().unwrap();

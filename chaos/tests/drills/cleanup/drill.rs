@@ -1,4 +1,4 @@
-//! A drill to be killed: how it is started, watched and healed. Its scenarios are with their tests.
+//! Harness that starts, observes, kills and heals a drill. Each test supplies its own faults.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -11,7 +11,7 @@ use stampede_chaos::host::undo::{Identity, Undo, left, scan};
 
 use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};
 
-/// What all of these scenarios begin with.
+/// The common start of these scenarios.
 const QUIET_DAY: &str = r#"
 name = "killed"
 hypothesis = "the tool is killed in the middle of it"
@@ -35,12 +35,12 @@ like = "ordinary"
 orders = "20/s"
 "#;
 
-/// No node, and deaf: that its standard input closes is nothing to it.
+/// A stub node that ignores SIGTERM and the closing of its standard input.
 pub const DEAF: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
-/// No node either, but it ends with its standard input, as one does.
+/// A stub node that exits when its standard input closes, as a real node does.
 pub const HEARS: &str = "#!/bin/sh\nexec cat\n";
 
-/// A drill with everything that could stay behind.
+/// A running drill that is cleaned up when the test ends.
 pub struct Drill {
     pub tool: Killed,
     pub run: PathBuf,
@@ -49,7 +49,7 @@ pub struct Drill {
 }
 
 impl Drill {
-    /// `rest`: of its scenario, the network and the faults.
+    /// `rest` is the remainder of the scenario: its network and faults.
     pub fn start(rest: &str, program: Option<&str>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
@@ -68,7 +68,7 @@ impl Drill {
         Self { tool: Killed::spawn(&mut command), _healed: HealedAtTheEnd(run.clone()), run, _folder: folder }
     }
 
-    /// Waits as long as the tool is at work.
+    /// Polls the condition, and panics if the tool exits first.
     pub fn until(&mut self, what: &str, is_so: impl Fn(&Self) -> bool) {
         while !is_so(self) {
             if let Some(ended) = self.tool.try_wait().unwrap() {
@@ -79,7 +79,7 @@ impl Drill {
         }
     }
 
-    /// Whether so much of what it does to the machine is under way.
+    /// Whether the journal has at least this many pending undo steps.
     pub fn has_begun(&self, undos: usize) -> bool {
         left(&self.run).unwrap_or_default().len() >= undos
     }
@@ -88,7 +88,7 @@ impl Drill {
         left(&self.run).unwrap_or_default().iter().any(|undo| matches!(undo, Undo::Thaw { .. }))
     }
 
-    /// Processes of those that were started and have not ended.
+    /// The node processes that were started and have not exited.
     pub fn nodes(&self) -> Vec<Identity> {
         let begun = left(&self.run).unwrap_or_default().into_iter();
         begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None }).collect()
@@ -103,12 +103,12 @@ impl Drill {
         self.nodes().iter().any(|node| stat(node).contains(") T "))
     }
 
-    /// With its watchdog, at once.
+    /// Kills the tool and its watchdog together.
     pub fn kill_both(&mut self) {
         assert!(self.tool.try_wait().unwrap().is_none(), "it is at work");
         kill(watchdog_of(&self.run).expect("the drill has a watchdog"), Signal::SIGKILL).unwrap();
         self.tool.kill().unwrap();
-        // Whoever started it may never ask how it ended: it is left a zombie.
+        // Leave the tool as a zombie, because its parent might never reap it.
         waitid(Id::Pid(Pid::from_raw(self.tool.id() as i32)), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT).unwrap();
     }
 

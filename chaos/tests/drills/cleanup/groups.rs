@@ -1,4 +1,4 @@
-//! A drill with nodes in control groups is killed: no group stays.
+//! Clean-up after a killed drill whose nodes are in control groups: no group remains.
 
 use std::path::Path;
 
@@ -25,13 +25,13 @@ impl Drill {
     }
 }
 
-/// Of the run, wherever they are in the machine's trees.
+/// Counts the run's control groups in all of the machine's hierarchies.
 fn groups(run: &Path) -> usize {
     scan(run).unwrap().iter().filter(|left| left.contains("the control group")).count()
 }
 
 #[test]
-fn of_a_drill_with_control_groups_that_was_killed_nothing_stays() {
+fn watchdog_removes_control_groups() {
     let _machine = shared();
     if !has_groups() {
         return;
@@ -46,13 +46,13 @@ fn of_a_drill_with_control_groups_that_was_killed_nothing_stays() {
 }
 
 #[test]
-fn of_a_drill_with_control_groups_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+fn heal_removes_control_groups() {
     let _machine = shared();
     if !has_groups() {
         return;
     }
     let mut moments = Moments::from_printed_seed();
-    // With all there, and while groups are made and nodes started.
+    // Kill once when everything is up, and then while groups are created and nodes start.
     for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
         let mut drill = Drill::of_groups(if after_ms.is_none() { DEAF } else { HEARS });
         match after_ms.clone() {

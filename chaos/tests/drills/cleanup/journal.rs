@@ -1,4 +1,4 @@
-//! What the watchdog and `heal` take back, without a drill: the test writes the journal, as the tool would.
+//! Clean-up by the watchdog and by `heal`, from journals that the tests write in place of the tool.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -12,14 +12,14 @@ use stampede_chaos::host::undo::{Confirmed, Identity, Journal, Undo, heal, left,
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
 
-/// It is armed.
+/// Starts a watchdog and waits until it is armed.
 fn watchdog(run: &Path) -> Killed {
     let mut watchdog = Killed::spawn(Command::new(TOOL).arg("watchdog").arg(run).stdin(Stdio::piped()).stdout(Stdio::piped()));
     hear(&mut watchdog);
     watchdog
 }
 
-/// Its answer: it has done what it was told.
+/// Reads the watchdog's acknowledgement.
 fn hear(watchdog: &mut Killed) {
     let mut answer = [0];
     watchdog.stdout.as_mut().unwrap().read_exact(&mut answer).unwrap();
@@ -30,7 +30,7 @@ fn command(program: &str, arguments: &[&Path]) {
     assert!(Command::new(program).args(arguments).status().unwrap().success(), "{program}");
 }
 
-/// As the tool does it: where it is.
+/// Mounts a disk as the tool does, and returns the mount point.
 fn mount_a_disk(run: &Path, journal: &Journal) -> PathBuf {
     let (image, at) = (run.join("disk.img"), run.join("disk"));
     std::fs::File::create(&image).unwrap().set_len(16 << 20).unwrap();
@@ -42,7 +42,7 @@ fn mount_a_disk(run: &Path, journal: &Journal) -> PathBuf {
 }
 
 #[test]
-fn what_the_tool_left_running_is_killed_when_its_pipe_closes() {
+fn watchdog_kills_orphans_when_its_pipe_closes() {
     let _machine = shared();
     let run = tempfile::tempdir().unwrap();
     let journal = Journal::create(run.path()).unwrap();
@@ -53,7 +53,7 @@ fn what_the_tool_left_running_is_killed_when_its_pipe_closes() {
     journal.will(&undo(&seen_to_end)).unwrap();
     journal.done(&undo(&seen_to_end)).unwrap();
     let mut watchdog = watchdog(run.path());
-    // As a job is cancelled, and as a terminal goes: the tool may die of it, and the watchdog must not.
+    // A cancelled job or a closed terminal may kill the tool, but must not kill the watchdog.
     for signal in [Signal::SIGTERM, Signal::SIGHUP, Signal::SIGINT] {
         kill(Pid::from_raw(watchdog.id() as i32), signal).unwrap();
     }
@@ -64,7 +64,7 @@ fn what_the_tool_left_running_is_killed_when_its_pipe_closes() {
 }
 
 #[test]
-fn a_frozen_disk_is_thawed_in_time_though_nobody_says_so() {
+fn watchdog_thaws_a_disk_after_its_deadline() {
     let _machine = exclusive();
     if !has_disks() {
         return;
@@ -86,7 +86,7 @@ fn a_frozen_disk_is_thawed_in_time_though_nobody_says_so() {
     });
     until("a write to the frozen disk goes on", || written.is_finished());
     written.join().unwrap().unwrap();
-    // And the mount goes with the tool.
+    // The watchdog also unmounts the disk when the tool exits.
     drop(pipe);
     assert!(watchdog.wait().unwrap().success());
     assert_eq!(
@@ -97,7 +97,7 @@ fn a_frozen_disk_is_thawed_in_time_though_nobody_says_so() {
 }
 
 #[test]
-fn of_a_run_whose_journal_is_damaged_all_is_healed_that_can_be_read() {
+fn heal_undoes_the_readable_part_of_a_corrupt_journal() {
     let _machine = shared();
     if !has_disks() {
         return;

@@ -1,7 +1,7 @@
-//! Whatever becomes of the tool, what it did to the machine is taken back: by itself, by its watchdog, or by `heal`.
+//! Clean-up tests: the tool, its watchdog or `heal` undoes every change, however the tool ends.
 //!
-//! The tests with disks need root and loop devices, those with networks root, TUN and nftables.
-//! The moments of the kills are drawn: a test that fails prints the seed that draws them again.
+//! The disk tests need root and loop devices. The network tests need root, TUN and nftables. Kill
+//! times are random, and a failing test prints the seed that repeats them.
 
 mod disks;
 mod doctor;

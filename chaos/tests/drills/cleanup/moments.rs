@@ -7,14 +7,14 @@ use std::time::Duration;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// At which the tool is killed.
+/// Source of the random delays.
 pub struct Moments(ChaCha8Rng);
 
 impl Moments {
     pub fn from_printed_seed() -> Self {
         let seed: u64 =
             std::env::var("DRILL_KILL_SEED").map_or_else(|_| RandomState::new().hash_one(0), |seed| seed.parse().unwrap());
-        eprintln!("the same moments again: DRILL_KILL_SEED={seed}");
+        eprintln!("to repeat these kill times: DRILL_KILL_SEED={seed}");
         Self(ChaCha8Rng::seed_from_u64(seed))
     }
 

@@ -1,4 +1,4 @@
-//! A drill with nodes in network namespaces is killed: no namespace, link or node stays.
+//! Clean-up after a killed drill that uses network namespaces: no namespace, link or node remains.
 
 use stampede_chaos::host::undo::{lives, scan};
 use stampede_chaos::scenario::BackEnd;
@@ -14,7 +14,7 @@ const SWITCHED: &str = r#"
 back_end = "BACK_END"
 "#;
 
-/// To follow `SWITCHED`: when a node is paused, the cut is on.
+/// Faults to append to `SWITCHED`. The partition is active while the node is paused.
 const CUT_AND_PAUSE: &str = r#"
 [[faults.at]]
 kind = "isolate-leader"
@@ -29,7 +29,7 @@ beside = true
 "#;
 
 impl Drill {
-    /// `program`: what its nodes run.
+    /// `program` is the script that the nodes run.
     fn of_namespaces(back_end: BackEnd, program: &str) -> Self {
         Self::start(&SWITCHED.replace("BACK_END", back_end.name()), Some(program))
     }
@@ -41,7 +41,7 @@ fn networks() -> impl Iterator<Item = BackEnd> {
 }
 
 #[test]
-fn of_a_drill_in_namespaces_that_was_killed_nothing_stays() {
+fn watchdog_removes_namespaces() {
     let _machine = shared();
     for back_end in networks() {
         let mut drill = Drill::of_namespaces(back_end, DEAF);
@@ -56,7 +56,7 @@ fn of_a_drill_in_namespaces_that_was_killed_nothing_stays() {
 }
 
 #[test]
-fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothing() {
+fn heal_removes_namespaces() {
     let _machine = shared();
     let mut moments = Moments::from_printed_seed();
     for back_end in networks() {
@@ -65,7 +65,8 @@ fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothin
         let nodes = drill.nodes();
         drill.kill_both();
         if back_end == BackEnd::Nftables {
-            // With the tool its bridge goes, and with that every node's link, by which the system tells whose it is.
+            // The bridge disappears with the tool, and so does each node's link, by which a scan
+            // recognises the node.
             until("the links have gone", || scan(&drill.run).unwrap().is_empty());
         }
         assert!(nodes.iter().all(lives), "they are deaf");
@@ -85,10 +86,11 @@ fn of_a_drill_in_namespaces_that_was_killed_with_its_watchdog_heal_leaves_nothin
 
 /// A paused node does not see its standard input close.
 #[test]
-fn of_a_drill_that_was_killed_while_a_node_was_paused_and_links_were_cut_nothing_stays() {
+fn paused_node_and_partition_are_cleaned_up() {
     let _machine = shared();
     let mut moments = Moments::from_printed_seed();
-    // Rules of the kernel, where there are any: other cuts are in the tool, and end with it.
+    // Prefer nftables, whose rules are in the kernel. The other back ends' partitions end with the
+    // tool.
     let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
     let scenario = SWITCHED.replace("BACK_END", back_end.name()) + CUT_AND_PAUSE;
     for has_watchdog in [true, false] {

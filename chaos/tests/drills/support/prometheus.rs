@@ -1,4 +1,4 @@
-//! A Prometheus that scrapes the tool, where there is one.
+//! A Prometheus server that scrapes the tool, if the program is installed.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -22,7 +22,7 @@ pub fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
-/// What the dashboards mark under this name: the query.
+/// The query of the dashboard annotation with this name.
 pub fn annotation(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/monitoring/dashboards/stampede-drill.json");
     let board: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
@@ -31,8 +31,8 @@ pub fn annotation(name: &str) -> String {
 }
 
 impl Prometheus {
-    /// Scrapes this port, several times a second. Without the program a test says so and shows nothing; on a machine that is there to
-    /// test (`CI=true`) that is a failure.
+    /// Scrapes this port several times a second. Returns `None` if Prometheus is not installed,
+    /// which is a failure with `CI=true`.
     pub fn start(scraped: u16) -> Option<Self> {
         if !has_prometheus() {
             return None;
@@ -51,7 +51,7 @@ impl Prometheus {
         Some(Self { port, _process: Killed::spawn(&mut command), _folder: folder })
     }
 
-    /// Until the series of a query, as their labels, are as wanted.
+    /// Waits until the label sets of a query's series satisfy `is_so`.
     pub fn wait_for(&self, what: &str, query: &str, is_so: impl Fn(&[Value]) -> bool) {
         let deadline = Instant::now() + HANG_TIMEOUT;
         loop {
@@ -67,7 +67,7 @@ impl Prometheus {
     fn series(&self, query: &str) -> Option<Vec<Value>> {
         let query: String = query.bytes().map(|byte| format!("%{byte:02x}")).collect();
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
-        // 1.0: the answer comes in one piece.
+        // HTTP/1.0 avoids a chunked response.
         write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;

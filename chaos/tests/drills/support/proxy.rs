@@ -1,4 +1,4 @@
-//! Links on loopback that a command can cut: what node 1 sends to node 2 is kept back while there is a file `cut-1-2`.
+//! Loopback proxies that a command can cut: the file `cut-1-2` holds back traffic from node 1 to 2.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -10,10 +10,10 @@ use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
-/// Between two looks for the file.
+/// Polling interval of the file.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
-/// All end with it.
+/// A set of proxies, which stop when it is dropped.
 pub struct Relays {
     folder: PathBuf,
     runtime: Runtime,
@@ -24,7 +24,7 @@ impl Relays {
         Self { folder: folder.to_owned(), runtime: Runtime::new().unwrap() }
     }
 
-    /// Where `from` is to call `to`, which listens at `peer`.
+    /// Returns the address at which `from` must dial `to`, which listens on `peer`.
     pub fn dial(&self, from: usize, to: usize, peer: SocketAddr) -> SocketAddr {
         let listener = self.runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).unwrap();
         let address = listener.local_addr().unwrap();

@@ -1,4 +1,4 @@
-//! Probes for what a test needs of the machine. A test returns early if its probe says no.
+//! Probes for the machine features that tests need. A test returns early if its probe fails.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! A cluster of a program that is no node: it answers nothing, and ignores SIGTERM.
+//! Stub nodes: a script that never responds and ignores SIGTERM.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use stampede_chaos::scenario::Scenario;
 
 use super::TOOL;
 
-/// The program itself, in `folder`.
+/// Writes the script to `folder`.
 pub fn program(folder: &Path) -> PathBuf {
     let program = folder.join("deaf");
     std::fs::write(&program, "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\necho deaf\nexec sleep 600\n").unwrap();
@@ -17,7 +17,7 @@ pub fn program(folder: &Path) -> PathBuf {
     program
 }
 
-/// Prepared, not started; its run's folder is `run` in `folder`.
+/// Prepares a cluster of stubs without starting it. The run's folder is `folder/run`.
 pub async fn cluster(scenario: &Scenario, folder: &Path) -> (Cluster, HistoryWriter) {
     let program = program(folder);
     let run = RunFolder::create(&folder.join("run")).unwrap();

@@ -1,4 +1,5 @@
-//! Whether a run was safe. Its objectives depend on the machine's speed, so they are only printed.
+//! Safety check of a finished run. Objectives depend on the machine's speed, so they are only
+//! printed.
 
 use std::path::Path;
 
@@ -6,7 +7,7 @@ use stampede_chaos::checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
 use stampede_chaos::history::{RunFacts, RunFolder};
 use stampede_chaos::host::undo::scan;
 
-/// What kept safety from holding, and what the run left on the machine; empty if all is well.
+/// The reasons why safety did not hold, and the run's leftovers; empty if all is well.
 pub fn broken(run: &Path) -> Vec<String> {
     let folder = RunFolder::open(run).unwrap();
     let exit = RunFacts::read(&folder).unwrap().exit.and_then(Exit::of);

@@ -1,4 +1,4 @@
-//! What is on the screen for a given model and size.
+//! Tests of the rendered screen for a given model and size.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use crate::run::tui::model::{Faults, Said, Traffic};
 const COLOURED: Paint = Paint { is_coloured: true };
 const PLAIN: Paint = Paint { is_coloured: false };
 
-/// Three nodes, of which the leader, node 2, is cut off from 1 and slow to 3, and node 3 is down.
+/// Three nodes. The leader, node 2, has a cut link to node 1 and a slow link to node 3, which is
+/// down.
 fn model() -> Model {
     let said = |role, term| Said {
         member: 0,
@@ -40,7 +41,7 @@ fn model() -> Model {
             row(3, NodeState::Down, NodeRole::Leader, 3),
         ],
         links: Some(links),
-        faults: Faults { on: vec!["3 mute-leader at 2, 1.5 s, landed".to_owned()], landed: 2, planned: 6, required: 5 },
+        faults: Faults { on: vec!["3 mute-leader on 2, 1.5 s, effective".to_owned()], landed: 2, planned: 6, required: 5 },
         traffic: Traffic {
             issued_per_s: (0..90).collect(),
             p99_ms: [Some(12), None, Some(340)].into(),
@@ -51,7 +52,7 @@ fn model() -> Model {
         },
         guards: vec!["wall_time 83 s of 10m".to_owned()],
         lights: vec![
-            Light { invariant: "V16", what: "one leader a term", shows: Shows::Held("terms with a leader: 4".to_owned()) },
+            Light { invariant: "V16", what: "one leader per term", shows: Shows::Held("terms with a leader: 4".to_owned()) },
             Light { invariant: "V13", what: "same digest at same index", shows: Shows::Nothing("nothing yet".to_owned()) },
             Light {
                 invariant: "V6",
@@ -74,7 +75,7 @@ fn lines_of(model: &Model, width: u16, height: u16) -> Vec<String> {
     buffer.content.chunks(usize::from(width)).map(row).collect()
 }
 
-/// The words of the first line that has this in it, from there on.
+/// The words of the first line that contains `from`, starting there.
 fn words<'a>(lines: &'a [String], from: &str) -> Vec<&'a str> {
     let found = lines.iter().find_map(|line| line.find(from).map(|at| &line[at..]));
     found.unwrap_or_else(|| panic!("nowhere {from}:\n{}", lines.join("\n"))).split_whitespace().collect()
@@ -91,27 +92,27 @@ fn colour_of(buffer: &Buffer, text: &str) -> Color {
 }
 
 #[test]
-fn everything_is_on_a_terminal_of_80_by_24() {
+fn everything_fits_80_by_24() {
     let lines = lines_of(&model(), 80, 24);
     assert_eq!(words(&lines, "smoke"), ["smoke,", "seed", "7", "1:23"]);
     assert!(lines[1].contains("warm-up  [faults]  heal"), "{}", lines[1]);
     assert_eq!(words(&lines, "1    up"), ["1", "up", "follower", "4", "9004", "9003", "9002", "2", "8000"]);
     assert_eq!(words(&lines, "2    up")[..3], ["2", "up", "leader"]);
     assert_eq!(words(&lines, "3    down")[..4], ["3", "down", "leader", "3"]);
-    assert_eq!(words(&lines, "3 mute-leader").join(" "), "3 mute-leader at 2, 1.5 s, landed");
-    assert_eq!(words(&lines, "landed 2").join(" "), "landed 2 of 6 planned, 5 required");
+    assert_eq!(words(&lines, "3 mute-leader").join(" "), "3 mute-leader on 2, 1.5 s, effective");
+    assert_eq!(words(&lines, "took effect").join(" "), "took effect: 2 of 6 planned, 5 required");
     assert_eq!(words(&lines, "unknown"), ["unknown", "17", "placed", "5100", "issued", "5000"]);
     assert_eq!(words(&lines, "wall_time").join(" "), "wall_time 83 s of 10m");
     assert_eq!(words(&lines, "● ok")[2], "V16");
     assert_eq!(words(&lines, "○ ?")[2], "V13");
-    assert!(words(&lines, "orders/s").join(" ").starts_with("orders/s 89, at most 89 in a minute"));
-    assert!(words(&lines, "p99").join(" ").starts_with("p99 340 ms, at most 340 ms in a minute"));
+    assert!(words(&lines, "orders/s").join(" ").starts_with("orders/s 89, 1-min peak 89"));
+    assert!(words(&lines, "p99").join(" ").starts_with("p99 340 ms, 1-min peak 340 ms"));
     assert!(lines.iter().any(|line| line.contains('█')), "a curve");
     assert!(lines[23].starts_with("q or Ctrl-C"), "{}", lines[23]);
 }
 
 #[test]
-fn a_node_that_is_another_member_than_it_began_as_tells_which() {
+fn replaced_node_shows_its_new_member_id() {
     let mut model = model();
     for (row, member) in model.nodes.iter_mut().zip([1, 12, 4]) {
         row.said.as_mut().expect("each has said something").member = member;
@@ -122,7 +123,7 @@ fn a_node_that_is_another_member_than_it_began_as_tells_which() {
 }
 
 #[test]
-fn a_cut_link_is_seen_in_its_direction_alone() {
+fn cut_link_is_shown_in_one_direction() {
     let lines = lines_of(&model(), 80, 24);
     let heads = lines.iter().position(|line| line.contains("to 1")).expect("a matrix");
     let row = |node: usize| lines[heads + node][..30].split_whitespace().collect::<Vec<_>>();
@@ -135,7 +136,7 @@ fn a_cut_link_is_seen_in_its_direction_alone() {
 }
 
 #[test]
-fn a_red_light_tells_its_moment_and_what_was_seen() {
+fn red_indicator_shows_time_and_cause() {
     let lines = lines_of(&model(), 80, 24);
     assert_eq!(words(&lines, "✗ RED").join(" "), "✗ RED V6 money adds up at 41.2 s: node 2 at index 8: 1 IDR");
     let buffer = buffer(&model(), 80, 24, COLOURED);
@@ -143,7 +144,7 @@ fn a_red_light_tells_its_moment_and_what_was_seen() {
 }
 
 #[test]
-fn without_colours_there_is_none() {
+fn plain_theme_uses_no_colour() {
     for (width, height) in [(80, 24), (30, 8)] {
         let buffer = buffer(&model(), width, height, PLAIN);
         assert!(buffer.content.iter().all(|cell| (cell.fg, cell.bg) == (Color::Reset, Color::Reset)));
@@ -151,7 +152,7 @@ fn without_colours_there_is_none() {
 }
 
 #[test]
-fn five_nodes_fit_a_terminal_of_80_by_24_and_what_is_cut_off_is_the_curves() {
+fn five_nodes_fit_80_by_24_without_sparklines() {
     let mut model = model();
     model.nodes.extend([4, 5].map(|node| NodeRow { node, state: NodeState::Paused, said: None }));
     model.lights.push(model.lights[0].clone());
@@ -162,7 +163,7 @@ fn five_nodes_fit_a_terminal_of_80_by_24_and_what_is_cut_off_is_the_curves() {
 }
 
 #[test]
-fn a_tiny_terminal_has_a_red_light_and_who_leads() {
+fn tiny_terminal_shows_red_indicator_and_leader() {
     let lines = lines_of(&model(), 24, 6);
     assert_eq!(lines[0].trim_end(), "83 s faults 89/s");
     assert_eq!(lines[1].trim_end(), "✗ RED V6");
@@ -171,7 +172,7 @@ fn a_tiny_terminal_has_a_red_light_and_who_leads() {
 }
 
 #[test]
-fn no_size_of_a_terminal_is_too_small_to_draw_on() {
+fn draws_at_any_size() {
     for (width, height) in [(0, 0), (1, 1), (70, 18), (69, 400), (500, 17), (500, 200)] {
         buffer(&model(), width, height, COLOURED);
         buffer(&Model::default(), width, height, COLOURED);
