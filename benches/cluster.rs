@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use stampede::proto::v1;
 use support::cluster::Cluster;
-use support::failed::Failed;
+use support::failed::BenchError;
 use support::load::{self, Buyer};
 use support::overload::overload;
 use support::restarts;
@@ -51,7 +51,7 @@ async fn main() -> ExitCode {
     }
 }
 
-async fn measure() -> Result<(), Failed> {
+async fn measure() -> Result<(), BenchError> {
     let mut cluster = Cluster::start().await;
     println!("three nodes and the client on {} cores, fsync on\n", std::thread::available_parallelism().map_or(0, usize::from));
     // Select parts with `make bench BENCH="batches failover"`. The default is all of them.
@@ -90,7 +90,7 @@ fn print_throughput_header(what: &str) {
     println!("{what:34} {:>10} {:>9} {:>9}", "orders/s", "p50 ms", "p99 ms");
 }
 
-async fn unary(cluster: &Cluster) -> Result<(), Failed> {
+async fn unary(cluster: &Cluster) -> Result<(), BenchError> {
     print_throughput_header("one order per request");
     for in_flight in [1, 16, 64, 256] {
         let leader = cluster.leader().await;
@@ -102,7 +102,7 @@ async fn unary(cluster: &Cluster) -> Result<(), Failed> {
     Ok(())
 }
 
-async fn batches(cluster: &Cluster) -> Result<(), Failed> {
+async fn batches(cluster: &Cluster) -> Result<(), BenchError> {
     print_throughput_header("many orders per request");
     for (callers, commands) in [(2, 100), (2, 1_000), (4, 1_000)] {
         let leader = cluster.leader().await;

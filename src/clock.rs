@@ -10,13 +10,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 #[must_use]
 pub fn unix_ms() -> u64 {
     #[cfg(feature = "drill-controls")]
-    return wrong::shown_ms(machine_ms());
+    return wrong::shown_ms(system_ms());
     #[cfg(not(feature = "drill-controls"))]
-    return machine_ms();
+    return system_ms();
 }
 
 #[expect(clippy::disallowed_methods, reason = "the only reader of the wall clock")]
-fn machine_ms() -> u64 {
+fn system_ms() -> u64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }
@@ -31,27 +31,27 @@ mod wrong {
     use parking_lot::Mutex;
 
     #[derive(Default)]
-    struct Wrong {
+    struct Skew {
         /// When the skew was set, by the system clock.
         set_at_ms: u64,
         ahead_ms: i64,
         gain_ppm: i64,
     }
 
-    static WRONG: Mutex<Wrong> = Mutex::new(Wrong { set_at_ms: 0, ahead_ms: 0, gain_ppm: 0 });
+    static SKEW: Mutex<Skew> = Mutex::new(Skew { set_at_ms: 0, ahead_ms: 0, gain_ppm: 0 });
 
     /// Sets this process's clock `ahead_ms` ahead of the system clock, and makes it drift by
     /// `gain_ppm` parts per million from now on.
     pub fn set_wrong(ahead_ms: i64, gain_ppm: i64) {
-        let wrong = Wrong { set_at_ms: super::machine_ms(), ahead_ms, gain_ppm };
-        *WRONG.lock() = wrong;
+        let wrong = Skew { set_at_ms: super::system_ms(), ahead_ms, gain_ppm };
+        *SKEW.lock() = wrong;
     }
 
     pub(super) fn shown_ms(machine_ms: u64) -> u64 {
-        WRONG.lock().shown_ms(machine_ms)
+        SKEW.lock().shown_ms(machine_ms)
     }
 
-    impl Wrong {
+    impl Skew {
         fn shown_ms(&self, machine_ms: u64) -> u64 {
             let passed_ms = i128::from(machine_ms) - i128::from(self.set_at_ms);
             let gained_ms = passed_ms * i128::from(self.gain_ppm) / 1_000_000;
@@ -66,13 +66,13 @@ mod wrong {
 
         #[test]
         fn unskewed_clock_matches_system_clock() {
-            assert_eq!(Wrong::default().shown_ms(1_700_000_000_123), 1_700_000_000_123);
+            assert_eq!(Skew::default().shown_ms(1_700_000_000_123), 1_700_000_000_123);
         }
 
         #[test]
         fn skewed_clock_applies_offset_and_drift() {
             let shown =
-                |ahead_ms, gain_ppm, passed_ms: u64| Wrong { set_at_ms: 5_000, ahead_ms, gain_ppm }.shown_ms(5_000 + passed_ms);
+                |ahead_ms, gain_ppm, passed_ms: u64| Skew { set_at_ms: 5_000, ahead_ms, gain_ppm }.shown_ms(5_000 + passed_ms);
             assert_eq!(shown(3_600_000, 0, 10), 3_605_010);
             assert_eq!(shown(-2_000, 0, 10), 3_010);
             assert_eq!(shown(-9_000, 0, 10), 0, "before 1970");

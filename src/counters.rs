@@ -2,7 +2,8 @@
 //!
 //! Values are recorded through handles of the `metrics` facade. A handle is write-only, so each
 //! type here pairs one with the storage behind it, from which the exporter and the tests read.
-//! The handles belong to their node and not to a global recorder, so nodes in one process stay apart.
+//! The handles belong to their node and not to a global recorder, so nodes in one process stay
+//! apart.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

@@ -3,7 +3,7 @@
 use tonic::{Code, Status};
 
 #[derive(Debug, thiserror::Error)]
-pub enum Failed {
+pub enum BenchError {
     #[error("the cluster lost its leader during the benchmark (a disk stall of one second can cause this): {what}: {cause}")]
     LeaderLost { what: &'static str, cause: String },
     #[error("{what} failed during the benchmark: {cause}")]
@@ -12,7 +12,7 @@ pub enum Failed {
     PaymentsShed { count: u64 },
 }
 
-impl Failed {
+impl BenchError {
     pub fn call(what: &'static str, status: &Status) -> Self {
         Self::of(what, status.code(), format!("{:?} {}", status.code(), status.message()))
     }

@@ -14,7 +14,7 @@ use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 use uuid::Uuid;
 
-use super::failed::Failed;
+use super::failed::BenchError;
 
 /// HTTP/2 flow-control windows, bytes: a batch of a thousand answers fits.
 const HTTP2_WINDOW_BYTES: u32 = 4 << 20;
@@ -75,10 +75,10 @@ impl fmt::Display for Window {
 }
 
 /// Runs `callers` copies of `call` for `length`; a call returns how many orders it finished. The first that fails ends all.
-async fn window<F, Fut>(callers: usize, length: Duration, make: impl Fn(usize) -> F) -> Result<Window, Failed>
+async fn window<F, Fut>(callers: usize, length: Duration, make: impl Fn(usize) -> F) -> Result<Window, BenchError>
 where
     F: FnMut() -> Fut + Send + 'static,
-    Fut: Future<Output = Result<u64, Failed>> + Send + 'static,
+    Fut: Future<Output = Result<u64, BenchError>> + Send + 'static,
 {
     let start = Instant::now();
     let (orders, is_over) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
@@ -93,7 +93,7 @@ where
                 orders.fetch_add(finished, Ordering::Relaxed);
                 latencies_us.push(u64::try_from(begun.elapsed().as_micros()).expect("a window of seconds"));
             }
-            Ok::<_, Failed>(latencies_us)
+            Ok::<_, BenchError>(latencies_us)
         }));
     }
     let mut latencies_us = Vec::new();
@@ -105,7 +105,7 @@ where
 }
 
 /// One order a call; the latency is that of placing and paying together.
-pub async fn unary(channels: &[Channel], in_flight: usize, length: Duration) -> Result<Window, Failed> {
+pub async fn unary(channels: &[Channel], in_flight: usize, length: Duration) -> Result<Window, BenchError> {
     window(in_flight, length, |caller| {
         let client = IssuanceServiceClient::new(channels[caller % channels.len()].clone());
         move || {
@@ -113,8 +113,8 @@ pub async fn unary(channels: &[Channel], in_flight: usize, length: Duration) -> 
             async move {
                 let order = Buyer::order();
                 let payment = Buyer::payment(&order.order_id);
-                client.place_order(order).await.map_err(|status| Failed::call("an order", &status))?;
-                let paid = client.record_payment(payment).await.map_err(|status| Failed::call("a payment", &status))?;
+                client.place_order(order).await.map_err(|status| BenchError::call("an order", &status))?;
+                let paid = client.record_payment(payment).await.map_err(|status| BenchError::call("a payment", &status))?;
                 assert_eq!(paid.get_ref().outcome(), v1::PaymentOutcome::Applied);
                 Ok(1)
             }
@@ -131,18 +131,18 @@ fn commands(count: usize) -> (Vec<v1::Command>, Vec<v1::Command>) {
     (orders.into_iter().map(|order| v1::Command { command: Some(PlaceOrder(order)) }).collect(), payments)
 }
 
-fn all_done(answer: &v1::SubmitBatchResponse) -> Result<(), Failed> {
+fn all_done(answer: &v1::SubmitBatchResponse) -> Result<(), BenchError> {
     for result in &answer.results {
         if let Some(v1::command_result::Result::Error(error)) = &result.result {
             let code = Code::from_i32(error.code);
-            return Err(Failed::of("a command of a batch", code, format!("{code:?} {} {}", error.reason, error.message)));
+            return Err(BenchError::of("a command of a batch", code, format!("{code:?} {} {}", error.reason, error.message)));
         }
     }
     Ok(())
 }
 
 /// `size` orders are placed in one call, then paid in one call.
-pub async fn batches(channels: &[Channel], callers: usize, size: usize, length: Duration) -> Result<Window, Failed> {
+pub async fn batches(channels: &[Channel], callers: usize, size: usize, length: Duration) -> Result<Window, BenchError> {
     window(callers, length, |caller| {
         let client = IssuanceServiceClient::new(channels[caller % channels.len()].clone());
         move || {
@@ -151,7 +151,7 @@ pub async fn batches(channels: &[Channel], callers: usize, size: usize, length: 
                 let (orders, payments) = commands(size);
                 for commands in [orders, payments] {
                     let request = v1::SubmitBatchRequest { batch_id: 0, commands };
-                    let answer = client.submit_batch(request).await.map_err(|status| Failed::call("a batch", &status))?;
+                    let answer = client.submit_batch(request).await.map_err(|status| BenchError::call("a batch", &status))?;
                     all_done(answer.get_ref())?;
                 }
                 Ok(size as u64)
@@ -169,10 +169,10 @@ pub async fn streams(
     in_flight: usize,
     size: usize,
     length: Duration,
-) -> Result<Window, Failed> {
+) -> Result<Window, BenchError> {
     let mut lanes = Vec::new();
     for stream in 0..streams {
-        lanes.push(Lane::open(IssuanceServiceClient::new(channels[stream % channels.len()].clone())).await?);
+        lanes.push(BatchStream::open(IssuanceServiceClient::new(channels[stream % channels.len()].clone())).await?);
     }
     window(streams * in_flight, length, |caller| {
         let lane = lanes[caller % lanes.len()].clone();
@@ -181,7 +181,7 @@ pub async fn streams(
             async move {
                 let (orders, payments) = commands(size);
                 for commands in [orders, payments] {
-                    all_done(&lane.ask(commands).await?)?;
+                    all_done(&lane.submit(commands).await?)?;
                 }
                 Ok(size as u64)
             }
@@ -192,17 +192,17 @@ pub async fn streams(
 
 /// One stream, and the callers that are waiting for its responses.
 #[derive(Clone)]
-struct Lane {
+struct BatchStream {
     requests: mpsc::Sender<v1::SubmitBatchRequest>,
     waiting: Arc<Mutex<HashMap<u64, oneshot::Sender<v1::SubmitBatchResponse>>>>,
     next_id: Arc<AtomicU64>,
 }
 
-impl Lane {
-    async fn open(mut client: IssuanceServiceClient<Channel>) -> Result<Self, Failed> {
+impl BatchStream {
+    async fn open(mut client: IssuanceServiceClient<Channel>) -> Result<Self, BenchError> {
         let (requests, outgoing) = mpsc::channel(1);
         let opened = client.submit_stream(ReceiverStream::new(outgoing)).await;
-        let mut answers = opened.map_err(|status| Failed::call("a stream", &status))?.into_inner();
+        let mut answers = opened.map_err(|status| BenchError::call("a stream", &status))?.into_inner();
         let lane = Self { requests, waiting: Arc::default(), next_id: Arc::default() };
         let waiting = lane.waiting.clone();
         tokio::spawn(async move {
@@ -217,8 +217,8 @@ impl Lane {
         Ok(lane)
     }
 
-    async fn ask(&self, commands: Vec<v1::Command>) -> Result<v1::SubmitBatchResponse, Failed> {
-        let ended = || Failed::of("a stream", Code::Unavailable, "it has ended".into());
+    async fn submit(&self, commands: Vec<v1::Command>) -> Result<v1::SubmitBatchResponse, BenchError> {
+        let ended = || BenchError::of("a stream", Code::Unavailable, "it has ended".into());
         let batch_id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let (asked, answer) = oneshot::channel();
         self.waiting.lock().expect("no panic").insert(batch_id, asked);

@@ -16,9 +16,9 @@ use std::time::Duration;
 use tonic::transport::Channel;
 
 use super::cluster::Cluster;
-use super::failed::Failed;
+use super::failed::BenchError;
 use super::load;
-use super::rush::{Manners, PORTALS, Rush, rush};
+use super::rush::{BackoffPolicy, PORTALS, Rush, rush};
 
 /// Rushes of each kind of portal.
 const ROUNDS: usize = 5;
@@ -33,11 +33,11 @@ const PEAK_WINDOW: Duration = Duration::from_secs(6);
 const RUSH_WINDOW: Duration = Duration::from_secs(12);
 const TIMES_THE_PEAK: f64 = 3.0;
 /// Target goodput, in percent of the peak.
-const GOODPUT_ASKED_PERCENT: f64 = 90.0;
+const GOODPUT_TARGET_PERCENT: f64 = 90.0;
 
 /// # Errors
 /// A payment was shed, or the cluster could not be measured.
-pub async fn overload() -> Result<(), Failed> {
+pub async fn overload() -> Result<(), BenchError> {
     let last = std::thread::available_parallelism().map_or(0, |cores| cores.get() - 1);
     if last == 0 || !pin(std::process::id(), &format!("0-{last}")) {
         println!("overload: skipped, because taskset cannot give the nodes and the client separate cores\n");
@@ -45,7 +45,7 @@ pub async fn overload() -> Result<(), Failed> {
     }
     let (mut held_back, mut deaf) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        for (manners, percents) in [(Manners::HoldsBack, &mut held_back), (Manners::Deaf, &mut deaf)] {
+        for (manners, percents) in [(BackoffPolicy::HoldsBack, &mut held_back), (BackoffPolicy::Deaf, &mut deaf)] {
             let cluster = Cluster::start().await;
             assert!(pin(std::process::id(), &format!("1-{last}")) && cluster.nodes().all(|node| pin(cluster.pid(node), "0")));
             percents.push(round(&cluster, manners).await?);
@@ -59,7 +59,7 @@ pub async fn overload() -> Result<(), Failed> {
 }
 
 /// Returns the goodput in percent of the peak.
-async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
+async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchError> {
     let leader = cluster.leader().await;
     let address = cluster.client_address(leader);
     let portals = load::channels(&address, PORTALS).await;
@@ -71,7 +71,7 @@ async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
     let busy = begun.busy_percents();
     let after = peak(&portals).await?;
     println!("peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} times the peak:");
-    let percent = told(manners, f64::midpoint(before, after), &seen);
+    let percent = print_round(manners, f64::midpoint(before, after), &seen);
     println!("  CPU use per core: {busy:?} % (the nodes' core is first)");
     println!(
         "  node {leader} was the leader, with a peak of {} MiB; node {} is the leader now",
@@ -80,17 +80,17 @@ async fn round(cluster: &Cluster, manners: Manners) -> Result<f64, Failed> {
     );
     match seen.payments_shed.load(Ordering::Relaxed) {
         0 => Ok(percent),
-        count => Err(Failed::PaymentsShed { count }),
+        count => Err(BenchError::PaymentsShed { count }),
     }
 }
 
 /// Orders a second.
-async fn peak(portals: &[Channel]) -> Result<f64, Failed> {
+async fn peak(portals: &[Channel]) -> Result<f64, BenchError> {
     load::unary(portals, CALLERS, PEAK_WINDOW).await.map(|window| window.orders_per_second())
 }
 
 /// Prints the results of a rush, and returns the goodput in percent of the peak.
-fn told(manners: Manners, peak: f64, seen: &Rush) -> f64 {
+fn print_round(manners: BackoffPolicy, peak: f64, seen: &Rush) -> f64 {
     let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     let goodput = *seen.goodput.lock().expect("no panic");
     let percent = 100.0 * goodput / peak;
@@ -109,7 +109,7 @@ fn print_median(who: &str, percents: &mut [f64]) {
     percents.sort_by(f64::total_cmp);
     let (least, median, most) = (percents[0], percents[percents.len() / 2], percents[percents.len() - 1]);
     println!(
-        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); the target is {GOODPUT_ASKED_PERCENT:.0} %"
+        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); the target is {GOODPUT_TARGET_PERCENT:.0} %"
     );
 }
 

@@ -19,7 +19,7 @@ use tokio::time::{Instant, interval, sleep_until};
 use tonic::transport::Channel;
 
 use super::cluster::Cluster;
-use super::failed::Failed;
+use super::failed::BenchError;
 use super::load::{self, Buyer};
 use super::unsent::was_never_sent;
 
@@ -27,7 +27,7 @@ const ROUNDS: usize = 10;
 /// Interval between arrivals, regardless of earlier requests: 500 per second.
 const ARRIVAL: Duration = Duration::from_millis(2);
 /// Requests that arrive within this time after a step begins are attributed to it.
-const FELT_FOR: Duration = Duration::from_secs(1);
+const STEP_WINDOW: Duration = Duration::from_secs(1);
 const LARGE_LEDGER_ORDERS: u64 = 1_000_000;
 const STARTS: usize = 5;
 
@@ -52,7 +52,7 @@ struct Balancer {
 
 impl Balancer {
     /// Returns the arrival time and latency of each request.
-    async fn sell(self: Arc<Self>) -> Result<Vec<(Instant, Duration)>, Failed> {
+    async fn sell(self: Arc<Self>) -> Result<Vec<(Instant, Duration)>, BenchError> {
         let (mut arrivals, mut buyers) = (interval(ARRIVAL), JoinSet::new());
         while !self.is_over.load(Ordering::Relaxed) {
             let (came, balancer, nth) = (arrivals.tick().await, self.clone(), buyers.len());
@@ -62,7 +62,7 @@ impl Balancer {
     }
 
     /// No call that was sent is sent again.
-    async fn place(&self, nth: usize) -> Result<(), Failed> {
+    async fn place(&self, nth: usize) -> Result<(), BenchError> {
         let in_turn = self.nodes.iter().cycle().skip(nth % self.nodes.len()).take(self.nodes.len());
         for (node, channel) in in_turn {
             if *node == self.away.load(Ordering::Relaxed) {
@@ -71,29 +71,29 @@ impl Balancer {
             match Client::new(channel.clone()).place_order(Buyer::order()).await {
                 Ok(_) => return Ok(()),
                 Err(status) if was_never_sent(&status) => {}
-                Err(status) => return Err(Failed::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
+                Err(status) => return Err(BenchError::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
             }
         }
-        Err(Failed::Call { what: "an order", cause: "no node accepted it".to_owned() })
+        Err(BenchError::Call { what: "an order", cause: "no node accepted it".to_owned() })
     }
 }
 
 /// # Errors
 /// A call failed.
-pub async fn rolling(cluster: &mut Cluster) -> Result<(), Failed> {
+pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
     let nodes = cluster.nodes().map(|node| (node, load::lazy_channel(&cluster.client_address(node)))).collect();
     let balancer = Arc::new(Balancer { nodes, away: AtomicU64::new(0), is_over: AtomicBool::new(false) });
     let selling = tokio::spawn(balancer.clone().sell());
     let mut steps = Vec::new();
     for _ in 0..ROUNDS {
-        steps.push((Step::Nothing, felt(async {}).await));
-        steps.push((Step::HandOver, felt(hand_over(cluster)).await));
+        steps.push((Step::Nothing, step_window(async {}).await));
+        steps.push((Step::HandOver, step_window(hand_over(cluster)).await));
     }
     let mut other = Cluster::start().await;
     for _ in 0..ROUNDS {
-        steps.extend(beside_restarts(&mut other, async || {}).await.map(|felt| (Step::NothingBeside, felt)));
+        steps.extend(during_restarts(&mut other, async || {}).await.map(|felt| (Step::NothingBeside, felt)));
         steps.extend(
-            beside_restarts(&mut other, async || hand_over(cluster).await).await.map(|felt| (Step::HandOverBeside, felt)),
+            during_restarts(&mut other, async || hand_over(cluster).await).await.map(|felt| (Step::HandOverBeside, felt)),
         );
         for node in cluster.nodes() {
             let step = if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
@@ -101,13 +101,13 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), Failed> {
                 cluster.terminate(node).await;
                 balancer.away.store(node, Ordering::Relaxed);
             };
-            steps.push((step, felt(stop).await));
+            steps.push((step, step_window(stop).await));
             let start = async {
                 cluster.restart(node).await;
                 cluster.until_ready(node).await;
                 balancer.away.store(0, Ordering::Relaxed);
             };
-            steps.push((Step::Start, felt(start).await));
+            steps.push((Step::Start, step_window(start).await));
         }
     }
     balancer.is_over.store(true, Ordering::Relaxed);
@@ -120,19 +120,19 @@ async fn hand_over(cluster: &Cluster) {
 }
 
 /// `step` with each stop and each start of the nodes of `other`.
-async fn beside_restarts(other: &mut Cluster, step: impl AsyncFn()) -> std::vec::IntoIter<Range<Instant>> {
+async fn during_restarts(other: &mut Cluster, step: impl AsyncFn()) -> std::vec::IntoIter<Range<Instant>> {
     let mut steps = Vec::new();
     for node in other.nodes() {
-        steps.push(felt(join(step(), other.terminate(node))).await);
-        steps.push(felt(join(step(), other.restart(node))).await);
+        steps.push(step_window(join(step(), other.terminate(node))).await);
+        steps.push(step_window(join(step(), other.restart(node))).await);
     }
     steps.into_iter()
 }
 
-async fn felt(step: impl Future) -> Range<Instant> {
+async fn step_window(step: impl Future) -> Range<Instant> {
     let begun = Instant::now();
     step.await;
-    sleep_until(begun + FELT_FOR).await;
+    sleep_until(begun + STEP_WINDOW).await;
     begun..Instant::now()
 }
 
@@ -165,7 +165,7 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
 ///
 /// # Errors
 /// A call failed.
-pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> {
+pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchError> {
     while sell_for_a_second(cluster).await? < LARGE_LEDGER_ORDERS {}
     for (how, is_killed) in [("SIGTERM", false), ("kill -9", true)] {
         let (mut took, mut orders) = (Vec::new(), 0);
@@ -182,11 +182,11 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> 
             let read = GetOrderRequest { order_id: missed.order_id.clone(), ..GetOrderRequest::default() };
             let [mut at_leader, mut at_node] =
                 [leader, node].map(|at| Client::new(load::lazy_channel(&cluster.client_address(at))));
-            at_leader.place_order(missed).await.map_err(|status| Failed::call("an order", &status))?;
+            at_leader.place_order(missed).await.map_err(|status| BenchError::call("an order", &status))?;
             let begun = Instant::now();
             cluster.restart(node).await;
             cluster.until_ready(node).await;
-            at_node.get_order(read).await.map_err(|status| Failed::call("a read", &status))?;
+            at_node.get_order(read).await.map_err(|status| BenchError::call("a read", &status))?;
             took.push(begun.elapsed());
         }
         took.sort_unstable();
@@ -200,7 +200,7 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), Failed> 
 }
 
 /// Sells for one second, and returns the total number of issued orders.
-async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, Failed> {
+async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, BenchError> {
     let leader = cluster.leader().await;
     load::batches(&load::channels(&cluster.client_address(leader), 1).await, 1, 1_000, Duration::from_secs(1)).await?;
     Ok(cluster.status(leader).await.and_then(|status| status.totals).expect("it runs").orders_issued)

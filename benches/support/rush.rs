@@ -44,7 +44,7 @@ pub struct Rush {
 
 /// How portals respond to `RetryInfo`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Manners {
+pub enum BackoffPolicy {
     /// After a rejection, the portal sends no new order until the retry delay has passed.
     HoldsBack,
     /// The portal ignores the delay and sends every order.
@@ -52,27 +52,27 @@ pub enum Manners {
 }
 
 /// Circuit breaker that decides whether a portal sends new orders (Nygard, *Release It!*).
-enum Door {
-    Open,
-    ClosedUntil(Instant),
+enum Breaker {
+    Passing,
+    TrippedUntil(Instant),
     /// One order was sent to see whether it is taken.
-    Trying,
+    Probing,
 }
 
 #[derive(Clone)]
 struct Portal {
     connection: SendRequest<Bytes>,
-    door: Arc<Mutex<Door>>,
-    manners: Manners,
+    breaker: Arc<Mutex<Breaker>>,
+    policy: BackoffPolicy,
 }
 
 impl Portal {
-    async fn open(address: &str, manners: Manners) -> Self {
+    async fn open(address: &str, manners: BackoffPolicy) -> Self {
         let stream = TcpStream::connect(address).await.expect("the node listens");
         stream.set_nodelay(true).expect("it is connected");
         let (connection, driven) = h2::client::handshake(stream).await.expect("the node speaks HTTP/2");
         tokio::spawn(driven);
-        Self { connection, door: Arc::new(Mutex::new(Door::Open)), manners }
+        Self { connection, breaker: Arc::new(Mutex::new(Breaker::Passing)), policy: manners }
     }
 
     /// Places an order, and returns the response headers or trailers that carry its status.
@@ -90,26 +90,26 @@ impl Portal {
     }
 
     fn sends(&self) -> bool {
-        let mut door = self.door.lock().expect("no panic");
+        let mut door = self.breaker.lock().expect("no panic");
         match *door {
-            Door::Open => true,
-            Door::ClosedUntil(until) if Instant::now() >= until => {
-                *door = Door::Trying;
+            Breaker::Passing => true,
+            Breaker::TrippedUntil(until) if Instant::now() >= until => {
+                *door = Breaker::Probing;
                 true
             }
-            Door::ClosedUntil(_) | Door::Trying => false,
+            Breaker::TrippedUntil(_) | Breaker::Probing => false,
         }
     }
 
-    fn heed(&self, told: &HeaderMap) {
-        if self.manners == Manners::Deaf {
+    fn record_response(&self, told: &HeaderMap) {
+        if self.policy == BackoffPolicy::Deaf {
             return;
         }
         let retry_delay = Status::from_header_map(told).and_then(|status| status.get_details_retry_info()?.retry_delay);
-        let mut door = self.door.lock().expect("no panic");
+        let mut door = self.breaker.lock().expect("no panic");
         match retry_delay {
-            Some(delay) => *door = Door::ClosedUntil(Instant::now() + delay),
-            None if matches!(*door, Door::Trying) => *door = Door::Open,
+            Some(delay) => *door = Breaker::TrippedUntil(Instant::now() + delay),
+            None if matches!(*door, Breaker::Probing) => *door = Breaker::Passing,
             None => {}
         }
     }
@@ -118,7 +118,7 @@ impl Portal {
 /// Generates `per_second` buyers, whether or not earlier ones were served. A buyer whose order is
 /// shed leaves. A buyer whose order is placed retries the payment until it is accepted, over the
 /// gateway's connections and not the portals'. Returns when all have finished.
-pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: Duration, manners: Manners) -> Arc<Rush> {
+pub async fn rush(address: &str, gateway: &[Channel], per_second: f64, length: Duration, manners: BackoffPolicy) -> Arc<Rush> {
     const TICK: Duration = Duration::from_millis(5);
     let portals = join_all((0..PORTALS).map(|_| Portal::open(address, manners))).await;
     let (seen, start) = (Arc::new(Rush::default()), Instant::now());
@@ -153,7 +153,7 @@ async fn buy_once(portal: Portal, mut gateway: IssuanceServiceClient<Channel>, s
     const PAYMENT_TRIES_MAX: usize = 20;
     let order = Buyer::order();
     let told = portal.place(&order).await.unwrap_or_default();
-    portal.heed(&told);
+    portal.record_response(&told);
     match told.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
         Some(Code::Ok) => {}
         Some(Code::ResourceExhausted) => {

@@ -14,7 +14,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use fixtures::{Shape, write_clean};
-use stampede_chaos::checks::verdict::{JudgingMs, Ruling};
+use stampede_chaos::checks::verdict::{CheckDurations, Ruling};
 use stampede_chaos::history::RunFolder;
 use stampede_chaos::run::recheck::recheck;
 
@@ -72,7 +72,7 @@ fn judge(folder: &Path) {
     let verdict = recheck(&run).unwrap();
     println!("judged   {} calls, a history of {bytes} bytes", verdict.calls.total);
     println!("took     {:.1} s, including the reports", started.elapsed().as_secs_f64());
-    let JudgingMs { reading, replaying, lots, whole } = verdict.judging_ms;
+    let CheckDurations { reading, replaying, lots, whole } = verdict.judging_ms;
     println!(
         "of them  {reading} ms to read and sort, {replaying} to replay the log, {lots} for the shards, {whole} for the whole-run checks"
     );

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use crate::scenario::Share;
 
+#[doc(hidden)]
+pub use crate::aliases::limits::*;
+
 /// Concurrent drills in a suite. The port blocks would allow far more.
 pub const JOBS_MAX: u16 = 32;
 /// Node processes on one machine.
@@ -17,14 +20,14 @@ pub const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 /// Arrival rate of the open-loop schedule.
 pub const ORDERS_PER_S_MAX: u32 = 100_000;
 /// Size of a surge, as a multiple of the cluster's capacity.
-pub const TIMES_SERVED_MAX: u32 = 10;
+pub const SURGE_FACTOR_MAX: u32 = 10;
 /// Length of the capacity probe.
-pub const PACE_LASTS: Duration = Duration::from_secs(10);
+pub const CAPACITY_PROBE_LENGTH: Duration = Duration::from_secs(10);
 /// Initial part of the probe that is not counted, while connections and caches warm up.
-pub const PACE_BEGINS: Duration = Duration::from_secs(2);
+pub const CAPACITY_PROBE_WARM_UP: Duration = Duration::from_secs(2);
 /// Concurrent buyers of the capacity probe before a surge. At 2,000 orders a second each order
 /// takes half a second. Many more would overload the cluster and measure too low a capacity.
-pub const PACE_BUYERS: u32 = 1_000;
+pub const SURGE_PROBE_BUYERS: u32 = 1_000;
 /// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and few enough that a
 /// cluster at 300 orders a second still answers each call within a typical deadline.
 pub const CAPACITY_PROBE_BUYERS: u32 = 200;
@@ -52,9 +55,9 @@ pub const FAULTS_MAX: u32 = 10_000;
 /// Number of times that a condition may fire its faults.
 pub const WHEN_TIMES_MAX: u32 = 1_000;
 /// Length of a fault that may overlap another. One fault can wait for a node that the other still
-/// holds, so this is below every such wait ([`DISK_FAILURE_NOTICED`], `STOP_DEADLINE`,
+/// holds, so this is below every such wait ([`DISK_FAILURE_EXIT_TIMEOUT`], `STOP_DEADLINE`,
 /// `READY_DEADLINE`).
-pub const OVERLAPPING_LASTS_MAX: Duration = Duration::from_secs(8);
+pub const OVERLAPPING_FAULT_MAX: Duration = Duration::from_secs(8);
 /// Polling interval of fault conditions. It is short compared with an election timeout.
 pub const CONDITION_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -68,11 +71,11 @@ pub const CLOCK_SLACK_MS: u64 = 1_000;
 pub const EXPIRED_WITHIN_MS: u64 = 5_000;
 
 /// Idle timeout of a watch stream. A node sends a message at least every five seconds.
-pub const SILENT_WATCH_MAX: Duration = Duration::from_secs(8);
+pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// If a run expects this many double payments, the chance that it has none is below one in a
 /// hundred million.
-pub const DOUBLE_PAYMENTS_SURE: u64 = 20;
+pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
 /// Interval at which the refund clerk lists the refunds due.
 pub const REFUND_INTERVAL: Duration = Duration::from_millis(500);
 /// Refunds per page. It is small so that a run reads many pages.
@@ -84,18 +87,18 @@ pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
 /// intended time.
 pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
 /// Time for which the client still waits for the response to a call that timed out.
-pub const LATE_ANSWER_MAX: Duration = Duration::from_secs(5);
+pub const LATE_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timed-out calls that can wait for a late response concurrently.
 pub const LATE_CALLS_MAX: u32 = 1 << 20;
 /// Protocol violations that are reported individually.
-pub const ODDITIES_MAX: usize = 100;
+pub const PROTOCOL_VIOLATIONS_MAX: usize = 100;
 /// Commands in one stream batch. It is small so that a portal's batch does not fill a log entry.
 pub const STREAM_BATCH_MAX: usize = 64;
 /// Time for which a stream waits for more commands before it sends a batch.
 pub const STREAM_LINGER: Duration = Duration::from_millis(3);
 /// Batches in flight on one stream, fewer than a node admits. Any more would queue in the
 /// connection and be processed after their buyers have left.
-pub const STREAM_UNANSWERED_MAX: usize = 64;
+pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 64;
 /// Commands queued for the stream to one node. A full queue rejects, and the buyer tries another
 /// node.
 pub const STREAM_QUEUE_MAX: usize = 512;
@@ -105,15 +108,15 @@ pub const STREAM_REOPEN_PAUSE: Duration = Duration::from_millis(50);
 pub const CONNECT_DEADLINE: Duration = Duration::from_millis(200);
 /// The protocol's limit on printed codes in one batch response. An issue beyond it is returned
 /// without codes.
-pub const ANSWER_CODES_MAX: u32 = 20_000;
+pub const RESPONSE_CODES_MAX: u32 = 20_000;
 /// Size of one response. A scan page or a log entry with a thousand commands is far smaller.
 pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// Timeout of a webhook notification. Gateways wait longer than buyers do.
-pub const NOTICE_DEADLINE: Duration = Duration::from_secs(5);
+pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Concurrent webhook notifications to one node.
-pub const NOTICES_AT_ONCE_MAX: u32 = 128;
+pub const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.
-pub const WEBHOOK_ANSWER_BYTES_MAX: usize = 64 << 10;
+pub const WEBHOOK_RESPONSE_BYTES_MAX: usize = 64 << 10;
 
 /// Records per page, and pages per list, that the auditor reads.
 pub const AUDIT_PAGE_MAX: u32 = 100;
@@ -166,7 +169,7 @@ pub const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 pub const STROBE_INTERVAL: Duration = Duration::from_millis(200);
 /// Share of a link's packets that any one impairment may affect. Above it TCP makes no progress,
 /// which is a partition.
-pub const PACKETS_HIT_MAX: Share = Share::from_percent(50);
+pub const PACKETS_AFFECTED_MAX: Share = Share::from_percent(50);
 /// Range of a link's bandwidth limit. Below it an election exceeds its timeout; above it the limit
 /// has no effect.
 pub const LINK_BYTES_PER_S_MIN: u64 = 16 << 10;
@@ -182,10 +185,10 @@ pub const MEMORY_BYTES_MAX: u64 = 1 << 40;
 pub const DESCRIPTORS_SPARE_MAX: u32 = 256;
 /// Idle connections that exhaust a node's descriptors: the number opened in each round while it has
 /// any left, and the total.
-pub const CALLERS_AT_ONCE: usize = 16;
-pub const CALLERS_MAX: usize = 1_024;
+pub const IDLE_CONNECTIONS_PER_ROUND: usize = 16;
+pub const IDLE_CONNECTIONS_MAX: usize = 1_024;
 /// Time for a resource limit that `doctor` tests to take effect.
-pub const PROBE_LIMIT_FELT: Duration = Duration::from_secs(30);
+pub const PROBE_LIMIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time for a packet that `doctor` sends between two namespaces to arrive or be dropped.
 pub const PROBE_DEADLINE: Duration = Duration::from_secs(30);
 /// A flapping link alternates between cut and connected at this interval.
@@ -199,30 +202,30 @@ pub const DISK_FLOOR: &str = "256MiB";
 /// Free space that a low-disk fault leaves.
 pub const LOW_DISK_BYTES: u64 = 128 << 20;
 /// Time for a node with a low disk to transfer leadership or to reject new orders.
-pub const DISK_LOW_NOTICED: Duration = Duration::from_secs(5);
+pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Size of the disk that tests whether disks can be created. It is less than ext4 needs for a
 /// journal.
 pub const PROBE_DISK_BYTES: u64 = 16 << 20;
 /// The watchdog thaws a frozen disk this long after its fault should have ended.
 pub const FREEZE_SLACK: Duration = Duration::from_secs(5);
 /// Time for a node to exit after its disk fails. It writes constantly, so it notices soon.
-pub const DISK_FAILURE_NOTICED: Duration = Duration::from_secs(10);
+pub const DISK_FAILURE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a fault waits for the state that it needs, such as a leader.
 pub const TARGET_WAIT_MAX: Duration = Duration::from_secs(5);
 /// Time for a node to exit after it was made to read all its data, if it found corruption.
-pub const DAMAGE_TOLD: Duration = Duration::from_secs(2);
+pub const CORRUPTION_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for a leader to begin a requested leadership transfer. It first waits for a follower to
 /// catch up.
-pub const HANDOVER_BEGUN: Duration = Duration::from_secs(1);
+pub const HANDOVER_START_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for a process to reach its crash point. For a crash during an install, the snapshot must be
 /// sent first.
-pub const CRASH_POINT_REACHED: Duration = Duration::from_secs(15);
+pub const CRASH_POINT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Time for the logs to be purged past the position of a node that is down. The tool requests
 /// snapshots until then.
 pub const PURGED_WITHIN: Duration = Duration::from_secs(10);
 /// Time for a member with a wiped disk to be contacted by its peers and to log why it does not take
 /// part.
-pub const REFUSAL_TOLD: Duration = Duration::from_secs(10);
+pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a node with a join token to become a learner.
 pub const JOINED_WITHIN: Duration = Duration::from_secs(20);
 /// Time for a new member to catch up, from a snapshot and the entries after it.
@@ -236,23 +239,23 @@ pub const VOTE_KNOWN_WITHIN: Duration = Duration::from_secs(5);
 pub const HEAL_DEADLINE: Duration = Duration::from_secs(20);
 /// Time for processes that a killed tool had just started to become visible. Between fork and exec
 /// a process does not name the run's folder.
-pub const ORPHANS_SHOWN: Duration = Duration::from_secs(2);
+pub const ORPHAN_WAIT: Duration = Duration::from_secs(2);
 /// Timeout of one command of a cluster file. Starting a pod takes a while.
 pub const COMMAND_DEADLINE: Duration = Duration::from_secs(30);
 /// Delay between attempts of an undo command, which may cross a network to a busy machine.
-pub const RECALL_PAUSE: Duration = Duration::from_secs(1);
+pub const UNDO_COMMAND_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Consecutive missed polls after which a node that a command killed counts as down. One response
 /// may just be late.
-pub const SILENT_LOOKS: u32 = 3;
+pub const MISSED_POLLS_UNTIL_DOWN: u32 = 3;
 /// Time for a killed process to exit. A graceful stop has `STOP_DEADLINE`.
 pub const KILL_DEADLINE: Duration = Duration::from_secs(5);
 pub const STOP_DEADLINE: Duration = Duration::from_secs(20);
 /// Time for a process that has released its memory to close its files, however busy the machine's
 /// disks are.
-pub const ENDING_DEADLINE: Duration = Duration::from_secs(60);
+pub const EXITING_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time for the tool to receive a signal to its process group, even if it first noticed another
 /// process die of that signal.
-pub const INTERRUPT_HEARD: Duration = Duration::from_secs(2);
+pub const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
 /// Time for a started node to answer its first status call. Replaying a long log takes seconds.
 pub const READY_DEADLINE: Duration = Duration::from_secs(30);
 /// Time from the first start to the first leader.
@@ -267,15 +270,15 @@ pub const FRESH_ORDERS: u32 = 20;
 pub const SERVER_DEADLINE: Duration = Duration::from_secs(5);
 pub const SERVER_DEADLINE_MAX: Duration = Duration::from_secs(60);
 /// Concurrent lookups of unknown outcomes.
-pub const ASK_IN_FLIGHT_MAX: usize = 64;
+pub const LOOKUPS_IN_FLIGHT_MAX: usize = 64;
 /// Interval at which the disk guard measures the run's folder.
 pub const GUARD_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which the guards poll the nodes.
-pub const GUARD_LOOK_INTERVAL: Duration = Duration::from_millis(250);
+pub const GUARD_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Size of a node's metrics page.
 pub const METRICS_BYTES_MAX: usize = 4 << 20;
 /// Concurrent scrapes of the tool's own metrics.
-pub const SCRAPES_AT_ONCE_MAX: usize = 8;
+pub const CONCURRENT_SCRAPES_MAX: usize = 8;
 /// Time for a scraper to send its request headers.
 pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
 /// Delay after a failure to accept a scraper's connection.

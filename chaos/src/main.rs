@@ -16,14 +16,14 @@ use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::cluster::{Binaries, ClusterFile, Nodes, find_node_binary, remove_data};
 use stampede_chaos::commands::planted;
 use stampede_chaos::commands::runs::{self, Format, PastRun};
-use stampede_chaos::commands::shrink::{self, Failed};
+use stampede_chaos::commands::shrink::{self, FailedRun};
 use stampede_chaos::commands::{doctor, heal, plan, suite};
 use stampede_chaos::history::{RunFacts, RunFolder};
-use stampede_chaos::host::undo::Confirmed;
+use stampede_chaos::host::undo::ConfirmedCommands;
 use stampede_chaos::host::watchdog;
 use stampede_chaos::run::drill::drill_failing_on;
 use stampede_chaos::run::interrupt::Interrupt;
-use stampede_chaos::run::progress::Live;
+use stampede_chaos::run::progress::ProgressMode;
 use stampede_chaos::run::{self, Options};
 use stampede_chaos::run::{outcome, tui};
 use stampede_chaos::scenario::Scenario;
@@ -65,16 +65,16 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Recheck { run, gate } => outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
-            of_runs([folder], |[run]| runs::show::render(run, output.output))
+            print_runs([folder], |[run]| runs::show::render(run, output.output))
         }
         Command::List { folder, output } => list(&folder, output.output),
         Command::Diff { a, b, output } => {
-            of_runs([runs::find(&a), runs::find(&b)], |[a, b]| runs::diff::render(a, b, output.output))
+            print_runs([runs::find(&a), runs::find(&b)], |[a, b]| runs::diff::render(a, b, output.output))
         }
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {
-                print_whole(&plan::plan(&scenario, seed))?;
+                print_output(&plan::plan(&scenario, seed))?;
                 Ok(Exit::Held)
             }
             Err(error) => Ok(usage(&error)),
@@ -90,7 +90,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
             let tool = std::env::current_exe()?;
             let node = find_node_binary(node_binary.as_deref(), &tool)?;
-            let (binaries, jobs) = (Binaries::sound(node, tool), jobs.unwrap_or_else(suite::jobs_here));
+            let (binaries, jobs) = (Binaries::sound(node, tool), jobs.unwrap_or_else(suite::default_jobs));
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
             suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?)
         }
@@ -98,16 +98,16 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             let node = find_node_binary(node_binary.as_deref(), &std::env::current_exe()?)?;
             doctor::examine_and_print(&node)
         }
-        Command::Heal { folder, cluster } => match confirmed(cluster.as_deref()) {
+        Command::Heal { folder, cluster } => match load_confirmed_commands(cluster.as_deref()) {
             Ok(confirmed) => heal::heal_and_print(&folder, &confirmed),
             Err(error) => Ok(usage(&error)),
         },
         Command::Generate(what) => {
-            print_whole(&cli::generate::run(&what)?)?;
+            print_output(&cli::generate::run(&what)?)?;
             Ok(Exit::Held)
         }
         Command::Watchdog { run, cluster } => {
-            watchdog::run(stdin().lock(), stdout().lock(), &run, &confirmed(cluster.as_deref())?)?;
+            watchdog::run(stdin().lock(), stdout().lock(), &run, &load_confirmed_commands(cluster.as_deref())?)?;
             Ok(Exit::Held)
         }
     }
@@ -148,7 +148,7 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
     };
     let fail_on = arguments.gate.fail_on;
     let command = format!("{call} run {} --seed {seed}{named}{}", arguments.scenario, fail_on.flag());
-    let live = if !arguments.plain && tui::is_there() { Live::Screen } else { Live::Lines };
+    let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
     let options = Options { scenario, text, seed, out: arguments.out, nodes, live, metrics: arguments.metrics, command };
     let (folder, judgement) = drill_failing_on(fail_on, &options, &Interrupt::listen()?)?;
     if judgement.exit == Exit::Held && !arguments.keep_data {
@@ -165,12 +165,12 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
 }
 
 /// Loads the commands that the user authorised by passing a cluster file.
-fn confirmed(cluster: Option<&Path>) -> anyhow::Result<Confirmed> {
+fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCommands> {
     Ok(cluster.map(ClusterFile::load).transpose()?.map(|file| file.confirmed()).unwrap_or_default())
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {
-    let failed = match runs::find(&arguments.run).and_then(PastRun::read).and_then(|run| Failed::read(&run)) {
+    let failed = match runs::find(&arguments.run).and_then(PastRun::read).and_then(|run| FailedRun::read(&run)) {
         Ok(failed) => failed,
         Err(error) => return Ok(usage(&error)),
     };
@@ -184,7 +184,7 @@ fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {
 
 /// Prints a text about earlier runs. A missing run is a usage error; a corrupt one is a tool
 /// failure.
-fn of_runs<const N: usize>(
+fn print_runs<const N: usize>(
     folders: [anyhow::Result<RunFolder>; N],
     text: impl FnOnce(&[PastRun; N]) -> String,
 ) -> anyhow::Result<Exit> {
@@ -196,7 +196,7 @@ fn of_runs<const N: usize>(
         }
     }
     let found = <[PastRun; N]>::try_from(found).expect("one run was read for each folder");
-    print_whole(&text(&found))?;
+    print_output(&text(&found))?;
     Ok(Exit::Held)
 }
 
@@ -205,7 +205,7 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
         Ok(read) => read,
         Err(error) => return Ok(usage(&error)),
     };
-    print_whole(&runs::list::render(&runs, output))?;
+    print_output(&runs::list::render(&runs, output))?;
     for why in left_out {
         say_aside!("skipped: {why}");
     }
@@ -214,7 +214,7 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
 
 /// Prints the output of a command that does nothing else, so any write error but a closed pipe
 /// fails it.
-fn print_whole(text: &str) -> anyhow::Result<()> {
+fn print_output(text: &str) -> anyhow::Result<()> {
     match stdout().write_all(text.as_bytes()) {
         Err(cause) if cause.kind() != ErrorKind::BrokenPipe => anyhow::bail!("failed to write the output: {cause}"),
         _ => Ok(()),

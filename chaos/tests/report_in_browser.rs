@@ -118,7 +118,7 @@ impl Browser {
 }
 
 /// The time range that all drawings show, in milliseconds.
-fn stretch(told: &Value, when: &str) -> (f64, f64) {
+fn time_range(told: &Value, when: &str) -> (f64, f64) {
     let views = told[when].as_array().unwrap();
     assert_eq!(views.len(), 1, "{when}: the drawings show the same stretch: {told:#}");
     let numbers: Vec<f64> = views[0].as_str().unwrap().split(' ').map(|number| number.parse().unwrap()).collect();
@@ -155,16 +155,16 @@ fn report_renders_and_zooms_in_a_browser() {
             let told = browser.read(&written.report(), width);
             assert_eq!(told["failures"], serde_json::json!([]), "{window}");
             assert!(told["overflow"].as_i64().unwrap() <= 0, "{window}: the page is wider than its window: {told:#}");
-            let (start, end) = stretch(&told, "whole");
+            let (start, end) = time_range(&told, "whole");
             assert_eq!(start, 0.0);
             let near = |at: f64, expected: f64| (at - expected).abs() <= end / 100.0;
-            let (from, to) = stretch(&told, "half");
+            let (from, to) = time_range(&told, "half");
             assert!(near(from, end / 4.0) && near(to, end * 3.0 / 4.0), "{window}: {told:#}");
             assert_eq!((&told["reset"], &told["fine"]), (&true.into(), &serde_json::json!([true, false])), "{window}");
-            let (from, to) = stretch(&told, "close");
+            let (from, to) = time_range(&told, "close");
             assert!(to - from < end / 30.0, "{window}: {told:#}");
-            assert_eq!(stretch(&told, "again"), (0.0, end), "{window}: a double click shows the whole run");
-            assert_ne!(stretch(&told, "fault"), (0.0, end), "{window}: a fault's link zooms to it");
+            assert_eq!(time_range(&told, "again"), (0.0, end), "{window}: a double click shows the whole run");
+            assert_ne!(time_range(&told, "fault"), (0.0, end), "{window}: a fault's link zooms to it");
             assert!(told["readout"].as_str().unwrap().parse::<f64>().is_ok(), "{window}: {told:#}");
         }
     }

@@ -25,9 +25,12 @@ use crate::counters::{Counter, Gauge};
 use crate::domain::Command;
 use crate::limits;
 
+#[doc(hidden)]
+pub use crate::aliases::consensus_admission::*;
+
 /// Priority class of a request, highest first. The lowest class is shed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Class {
+pub enum PriorityClass {
     /// Payments and refund settlements, one or many: the money has already moved. Also operator
     /// commands, which are few, and which must not wait behind orders when they open new stock.
     Confirmation,
@@ -39,22 +42,22 @@ pub enum Class {
     Batch,
 }
 
-impl Class {
+impl PriorityClass {
     pub const ALL: [Self; 4] = [Self::Confirmation, Self::Stamping, Self::NewOrder, Self::Batch];
 
     pub(crate) fn of(commands: &[Command]) -> Self {
         match commands {
-            all if all.iter().all(confirms) => Self::Confirmation,
+            all if all.iter().all(is_confirmation) => Self::Confirmation,
             [Command::PlaceOrder { .. }] => Self::NewOrder,
             [_] => Self::Stamping,
-            several if several.iter().any(confirms) => Self::NewOrder,
+            several if several.iter().any(is_confirmation) => Self::NewOrder,
             _ => Self::Batch,
         }
     }
 
     /// Classifies a batch of requests that a follower admitted and forwarded together.
     pub(super) fn of_forwarded(commands: &[Command]) -> Self {
-        if commands.iter().all(confirms) {
+        if commands.iter().all(is_confirmation) {
             Self::Confirmation
         } else if commands.iter().any(|command| matches!(command, Command::PlaceOrder { .. })) {
             Self::NewOrder
@@ -64,7 +67,7 @@ impl Class {
     }
 
     /// Whether this class is shed whenever reads are.
-    pub(crate) fn is_below_reads(self) -> bool {
+    pub(crate) fn is_shed_with_reads(self) -> bool {
         self >= Self::NewOrder
     }
 
@@ -94,10 +97,10 @@ impl Class {
 /// confirmation. Orders that come with a payment are admitted with it.
 pub(super) fn is_new_work(commands: &[Command]) -> bool {
     let places = |command: &Command| matches!(command, Command::PlaceOrder { .. });
-    commands.iter().any(places) && !commands.iter().any(confirms)
+    commands.iter().any(places) && !commands.iter().any(is_confirmation)
 }
 
-fn confirms(command: &Command) -> bool {
+fn is_confirmation(command: &Command) -> bool {
     match command {
         Command::RecordPayment { .. }
         | Command::SettleRefund { .. }
@@ -113,26 +116,26 @@ fn confirms(command: &Command) -> bool {
 
 /// One request counter per priority class.
 #[derive(Debug, Default)]
-pub struct ByClass([Counter; Class::ALL.len()]);
+pub struct ClassCounters([Counter; PriorityClass::ALL.len()]);
 
-impl ByClass {
+impl ClassCounters {
     #[must_use]
-    pub fn of(&self, class: Class) -> &Counter {
+    pub fn of(&self, class: PriorityClass) -> &Counter {
         &self.0[class as usize]
     }
 }
 
 /// Number of queued commands in each lane of the priority queue.
 #[derive(Debug, Default)]
-pub struct Waiting([Gauge; Class::ALL.len()]);
+pub struct QueueDepths([Gauge; PriorityClass::ALL.len()]);
 
-impl Waiting {
-    pub(super) fn set(&self, commands: [usize; Class::ALL.len()]) {
+impl QueueDepths {
+    pub(super) fn set(&self, commands: [usize; PriorityClass::ALL.len()]) {
         self.0.iter().zip(commands).for_each(|(lane, commands)| lane.set(commands));
     }
 
     #[must_use]
-    pub fn of(&self, lane: Class) -> u64 {
+    pub fn of(&self, lane: PriorityClass) -> u64 {
         self.0[lane as usize].get()
     }
 
@@ -167,17 +170,17 @@ mod tests {
     fn request_is_classified_by_its_commands() {
         let cancel = || Command::CancelOrder { order: order() };
         for (commands, class) in [
-            (vec![pay()], Class::Confirmation),
-            (vec![pay(), pay()], Class::Confirmation),
-            (vec![Command::ExpireOrders { limit: 1 }], Class::Confirmation),
-            (vec![cancel()], Class::Stamping),
-            (vec![place()], Class::NewOrder),
-            (vec![place(), pay()], Class::NewOrder),
-            (vec![cancel(), pay()], Class::NewOrder),
-            (vec![place(), place()], Class::Batch),
-            (vec![cancel(), cancel()], Class::Batch),
+            (vec![pay()], PriorityClass::Confirmation),
+            (vec![pay(), pay()], PriorityClass::Confirmation),
+            (vec![Command::ExpireOrders { limit: 1 }], PriorityClass::Confirmation),
+            (vec![cancel()], PriorityClass::Stamping),
+            (vec![place()], PriorityClass::NewOrder),
+            (vec![place(), pay()], PriorityClass::NewOrder),
+            (vec![cancel(), pay()], PriorityClass::NewOrder),
+            (vec![place(), place()], PriorityClass::Batch),
+            (vec![cancel(), cancel()], PriorityClass::Batch),
         ] {
-            assert_eq!(Class::of(&commands), class, "{commands:?}");
+            assert_eq!(PriorityClass::of(&commands), class, "{commands:?}");
         }
     }
 
@@ -185,13 +188,13 @@ mod tests {
     fn forwarded_batch_takes_the_class_of_its_lowest_command() {
         let cancel = || Command::CancelOrder { order: order() };
         for (commands, class) in [
-            (vec![pay(), pay()], Class::Confirmation),
-            (vec![cancel()], Class::Stamping),
-            (vec![cancel(), cancel(), pay()], Class::Stamping),
-            (vec![place()], Class::NewOrder),
-            (vec![pay(), place(), cancel()], Class::NewOrder),
+            (vec![pay(), pay()], PriorityClass::Confirmation),
+            (vec![cancel()], PriorityClass::Stamping),
+            (vec![cancel(), cancel(), pay()], PriorityClass::Stamping),
+            (vec![place()], PriorityClass::NewOrder),
+            (vec![pay(), place(), cancel()], PriorityClass::NewOrder),
         ] {
-            assert_eq!(Class::of_forwarded(&commands), class, "{commands:?}");
+            assert_eq!(PriorityClass::of_forwarded(&commands), class, "{commands:?}");
         }
     }
 
@@ -212,7 +215,7 @@ mod tests {
 
     #[test]
     fn queue_limits_are_nested_by_priority() {
-        assert!(Class::ALL.is_sorted_by(|higher, lower| higher.queue_commands_max() > lower.queue_commands_max()));
-        assert!(Class::Batch.queue_commands_max() >= 2 * limits::STREAM_COMMANDS_IN_FLIGHT_MAX);
+        assert!(PriorityClass::ALL.is_sorted_by(|higher, lower| higher.queue_commands_max() > lower.queue_commands_max()));
+        assert!(PriorityClass::Batch.queue_commands_max() >= 2 * limits::STREAM_COMMANDS_IN_FLIGHT_MAX);
     }
 }

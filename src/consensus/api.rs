@@ -42,7 +42,7 @@ pub struct NodeSettings {
 impl NodeSettings {
     /// A member that has acknowledged no heartbeat for this long counts as unreachable.
     pub(super) fn member_heard_within(&self) -> Duration {
-        self.election_timeout_max.max(limits::MEMBER_HEARD_WITHIN)
+        self.election_timeout_max.max(limits::MEMBER_CONTACT_TIMEOUT)
     }
 }
 

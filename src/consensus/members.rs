@@ -127,19 +127,19 @@ pub enum MemberError {
 impl MemberError {
     /// Whether a newly elected leader may return this error only because some members have not
     /// responded to it yet.
-    pub(super) fn may_be_for_want_of_news(&self) -> bool {
+    pub(super) fn may_be_transient_after_election(&self) -> bool {
         matches!(self, Self::Behind { .. } | Self::Silent(_) | Self::QuorumAtRisk(_))
     }
 }
 
 /// The leader's view of the membership when a change is requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct MemberFacts {
+pub(super) struct MembershipView {
     /// One set; during a joint configuration two, the new one last.
     pub(super) voter_sets: Vec<BTreeSet<u64>>,
     pub(super) members: BTreeSet<u64>,
     /// Reachable members, including the leader.
-    pub(super) heard: BTreeSet<u64>,
+    pub(super) reachable: BTreeSet<u64>,
     /// Members whose ledger differs from the majority's (`node::tasks::divergence`).
     pub(super) diverged: BTreeSet<u64>,
     /// For each member, the number of log entries that it is not known to have.
@@ -148,14 +148,14 @@ pub(super) struct MemberFacts {
     pub(super) next_node_id: u64,
 }
 
-impl MemberFacts {
+impl MembershipView {
     /// The newest voter set: the target of a change in progress.
     fn voters(&self) -> BTreeSet<u64> {
         self.voter_sets.last().cloned().unwrap_or_default()
     }
 
     fn quorum(&self, voters: &BTreeSet<u64>) -> Quorum {
-        Quorum { voters: voters.iter().copied().collect(), heard: voters.intersection(&self.heard).copied().collect() }
+        Quorum { voters: voters.iter().copied().collect(), heard: voters.intersection(&self.reachable).copied().collect() }
     }
 
     pub(super) fn is_joint(&self) -> bool {
@@ -168,7 +168,7 @@ impl MemberFacts {
         after.extend(change.promotes());
         change.removes().map(|node_id| after.remove(&node_id));
         if self.is_joint() && after != self.voters() {
-            let (from, to) = (shown(&before), shown(&self.voters()));
+            let (from, to) = (format_ids(&before), format_ids(&self.voters()));
             return Err(MemberError::InProgress(format!(
                 "from voters {from} to voters {to}, left unfinished: run the command that started it again"
             )));
@@ -222,7 +222,7 @@ impl MemberFacts {
         if let Some((node_id, lag)) = lag.filter(|(_, lag)| *lag > limits::PROMOTE_LAG_ENTRIES_MAX) {
             return Err(MemberError::Behind { node_id, lag });
         }
-        if let Some(node_id) = learner.filter(|node_id| !self.heard.contains(node_id)) {
+        if let Some(node_id) = learner.filter(|node_id| !self.reachable.contains(node_id)) {
             return Err(MemberError::Silent(node_id));
         }
         if !plan.before.holds() {
@@ -237,7 +237,7 @@ impl MemberFacts {
         let diverged: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.diverged.contains(voter)).collect();
         let is_outvoted = plan.after.voters.len() - diverged.len() >= plan.after.size();
         if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner))) {
-            let (voters, diverged) = (plan.after.voters.len(), shown(&diverged));
+            let (voters, diverged) = (plan.after.voters.len(), format_ids(&diverged));
             return Err(MemberError::QuorumAtRisk(format!(
                 "{change} leaves {voters} voters, with a diverged ledger on node {diverged}"
             )));
@@ -246,7 +246,7 @@ impl MemberFacts {
     }
 }
 
-fn shown(voters: &BTreeSet<u64>) -> String {
+fn format_ids(voters: &BTreeSet<u64>) -> String {
     voters.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }
 
@@ -255,19 +255,19 @@ mod tests {
     use super::*;
 
     /// Voters 1 to `voters` and learner 9, of which `heard` are reachable.
-    fn facts(voters: u64, heard: &[u64]) -> MemberFacts {
+    fn facts(voters: u64, heard: &[u64]) -> MembershipView {
         let members: BTreeSet<u64> = (1..=voters).chain([9]).collect();
-        MemberFacts {
+        MembershipView {
             voter_sets: vec![(1..=voters).collect()],
             members,
-            heard: heard.iter().copied().collect(),
+            reachable: heard.iter().copied().collect(),
             diverged: BTreeSet::new(),
             lag: [(9, 0)].into(),
             next_node_id: 12,
         }
     }
 
-    fn refused(facts: &MemberFacts, change: MemberChange) -> String {
+    fn refused(facts: &MembershipView, change: MemberChange) -> String {
         facts.plan(change).expect_err("refused").to_string()
     }
 
@@ -309,7 +309,7 @@ mod tests {
 
     #[test]
     fn diverged_node_is_not_promoted_and_stays_a_minority() {
-        let with_diverged = |node_id| MemberFacts { diverged: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
+        let with_diverged = |node_id| MembershipView { diverged: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
         assert_eq!(
             refused(&with_diverged(9), PROMOTE_9),
             "promoting node 9 leaves 4 voters, with a diverged ledger on node 9: refused"
@@ -348,7 +348,7 @@ mod tests {
         facts.lag.clear();
         assert!(refused(&facts, PROMOTE_9).contains("behind"));
         facts.lag = [(9, 0)].into();
-        facts.heard.remove(&9);
+        facts.reachable.remove(&9);
         assert_eq!(refused(&facts, PROMOTE_9), "node 9 does not answer the leader");
     }
 

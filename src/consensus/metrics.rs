@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::admission::{ByClass, Waiting};
+use super::admission::{ClassCounters, QueueDepths};
 pub use crate::counters::{Counter, Gauge, Histogram, Latencies};
 use crate::domain::{Outcome, PaymentOutcome, Reply};
 
@@ -17,9 +17,9 @@ pub struct Metrics {
     pub submits_overloaded: Counter,
     pub submits_unknown: Counter,
     /// Calls shed on arrival because the queue was full for their class, here or at the leader.
-    pub shed: ByClass,
+    pub shed: ClassCounters,
     /// Calls that were admitted but not proposed before their deadline.
-    pub not_in_time: ByClass,
+    pub not_in_time: ClassCounters,
     /// Calls with new orders that were rejected because of low disk space.
     pub refused_disk_low: Counter,
     /// Commands that got a reply.
@@ -36,7 +36,7 @@ pub struct Metrics {
     /// Time from a payment's arrival at this node until its stamps were issued.
     pub issued_after: Latencies,
     /// Commands in this node's queue now.
-    pub queued_commands: Waiting,
+    pub queued_commands: QueueDepths,
     /// Entries proposed by this node that are still in flight.
     pub entries_in_flight: Gauge,
     /// Entries that this node proposed as leader, and batches that it forwarded to another leader.

@@ -46,22 +46,22 @@ struct Rounds {
     is_running: bool,
 }
 
-pub(super) struct Reads<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
+pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
     links: Arc<Links<P>>,
     metrics: Arc<Metrics>,
     applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
     /// Rounds that this node runs as the leader.
-    here: Mutex<Rounds>,
+    local_rounds: Mutex<Rounds>,
     /// Rounds that this node requests from the leader.
-    there: Mutex<Rounds>,
+    remote_rounds: Mutex<Rounds>,
     /// Limits the number of waiting reads.
     permits: Arc<Semaphore>,
     /// Aborts all waiting reads, for example when this node is isolated.
     aborted: Notify,
 }
 
-impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
+impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     /// `permits` must start with `limits::READS_WAITING_MAX` permits.
     pub(super) fn new(
         raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
@@ -75,8 +75,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
             links,
             metrics,
             applied_end,
-            here: Mutex::default(),
-            there: Mutex::default(),
+            local_rounds: Mutex::default(),
+            remote_rounds: Mutex::default(),
             permits,
             aborted: Notify::new(),
         })
@@ -91,14 +91,14 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         // Shed reads over the limit: without a leader, they would all wait until their deadlines.
         let _permit = self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
         let aborted = self.aborted.notified();
-        match TypeConfig::<RT>::select2(self.applied_what_was_answered(deadline), aborted).await {
+        match TypeConfig::<RT>::select2(self.wait_for_read_index(deadline), aborted).await {
             Select2::First(caught_up) => caught_up,
             Select2::Second(()) => Err(self.retry(RetryReason::NoLeader)),
         }
     }
 
-    async fn applied_what_was_answered(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), ReadError> {
-        let index = self.index_somewhere(deadline).await?;
+    async fn wait_for_read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), ReadError> {
+        let index = self.read_index(deadline).await?;
         let mut applied_end = self.applied_end.clone();
         match TypeConfig::<RT>::timeout_at(deadline, applied_end.wait_until_ge(&(index + 1))).await {
             Ok(Ok(_)) => Ok(()),
@@ -107,7 +107,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         }
     }
 
-    pub(super) fn is_waited_for(&self) -> bool {
+    pub(super) fn has_waiters(&self) -> bool {
         self.permits.available_permits() < limits::READS_WAITING_MAX
     }
 
@@ -122,16 +122,18 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
     }
 
     fn retry(&self, reason: RetryReason) -> ReadError {
-        ReadError::Retry { leader: self.leadership().worth_asking(reason), reason }
+        ReadError::Retry { leader: self.leadership().leader_hint(reason), reason }
     }
 
-    async fn index_somewhere(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, ReadError> {
+    async fn read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, ReadError> {
         let mut failure = RetryReason::NoLeader;
         while TypeConfig::<RT>::now() < deadline {
             let leader = self.leadership().leader();
             let round = match leader {
-                Some(leader) if leader == *self.raft.node_id() => self.join(&self.here, Self::run_here, deadline).await,
-                Some(_) => self.join(&self.there, Self::run_there, deadline).await,
+                Some(leader) if leader == *self.raft.node_id() => {
+                    self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
+                }
+                Some(_) => self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await,
                 None => Err(RoundError::NotLeader),
             };
             match round {
@@ -140,9 +142,9 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
                 Err(RoundError::NotLeader) => failure = RetryReason::NoLeader,
                 Err(RoundError::Failed(reason)) => failure = reason,
             }
-            let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
+            let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
             // Retry when the leader changes or after the pause, whichever comes first.
-            if let Ok(false) = TypeConfig::<RT>::timeout_at(until, self.leadership().other_than(leader)).await {
+            if let Ok(false) = TypeConfig::<RT>::timeout_at(until, self.leadership().wait_for_other_leader(leader)).await {
                 return Err(ReadError::Stopped("consensus has stopped".into()));
             }
         }
@@ -150,14 +152,14 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
     }
 
     /// Returns the read index for a peer, if this node is the leader.
-    pub(super) async fn index_here(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
+    pub(super) async fn local_read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
         if self.leadership().my_term().is_none() {
             return Err(RoundError::NotLeader);
         }
-        self.join(&self.here, Self::run_here, deadline).await
+        self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
     }
 
-    async fn join<F>(
+    async fn join_round<F>(
         self: &Arc<Self>,
         rounds: &Mutex<Rounds>,
         run: fn(Arc<Self>) -> F,
@@ -182,12 +184,12 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         }
     }
 
-    async fn run_here(self: Arc<Self>) {
-        while let Some(waiting) = next_round(&self.here) {
+    async fn run_local_rounds(self: Arc<Self>) {
+        while let Some(waiting) = next_round(&self.local_rounds) {
             self.metrics.read_rounds.add(1);
             if Bug::DeposedLeaderReads.is_active() && self.leadership().my_term().is_some() {
                 let applied = self.applied_end.borrow_watched().saturating_sub(1);
-                answer(waiting, &Ok(applied));
+                respond_all(waiting, &Ok(applied));
                 continue;
             }
             let round = match self.raft.get_read_log_id(ReadPolicy::ReadIndex).await {
@@ -198,15 +200,15 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
                 }
                 Err(RaftError::Fatal(fatal)) => Err(RoundError::Stopped(fatal.to_string())),
             };
-            answer(waiting, &round);
+            respond_all(waiting, &round);
         }
     }
 
-    async fn run_there(self: Arc<Self>) {
-        while let Some(waiting) = next_round(&self.there) {
+    async fn run_remote_rounds(self: Arc<Self>) {
+        while let Some(waiting) = next_round(&self.remote_rounds) {
             self.metrics.read_rounds.add(1);
             let round = self.ask_leader().await;
-            answer(waiting, &round);
+            respond_all(waiting, &round);
         }
     }
 
@@ -214,10 +216,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Reads<RT, S, P> {
         let leadership = self.leadership();
         let (leader, term) = leadership.current().ok_or(RoundError::NotLeader)?;
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
-        let link = self.links.to(leader, &member);
-        let asked = link.read_index(ReadIndexRequest {}, limits::READ_INDEX_WITHIN);
+        let link = self.links.get(leader, &member);
+        let asked = link.read_index(ReadIndexRequest {}, limits::READ_INDEX_TIMEOUT);
         // A paused leader does not respond, so the election that replaces it ends the wait.
-        let response = match TypeConfig::<RT>::select2(asked, leadership.lost(leader, term)).await {
+        let response = match TypeConfig::<RT>::select2(asked, leadership.wait_until_lost(leader, term)).await {
             Select2::First(response) => response,
             Select2::Second(()) => return Err(RoundError::NotLeader),
         };
@@ -244,7 +246,7 @@ fn next_round(rounds: &Mutex<Rounds>) -> Option<Vec<oneshot::Sender<Round>>> {
     rounds.is_running.then(|| std::mem::take(&mut rounds.waiting))
 }
 
-fn answer(waiting: Vec<oneshot::Sender<Round>>, round: &Round) {
+fn respond_all(waiting: Vec<oneshot::Sender<Round>>, round: &Round) {
     for waiting in waiting {
         // The read may have timed out.
         let _ = waiting.send(round.clone());

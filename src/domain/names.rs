@@ -247,7 +247,7 @@ impl Percent {
     }
 
     /// For constants, where a value out of range fails to compile.
-    pub(super) const fn of_a_constant(percent: u32) -> Self {
+    pub(super) const fn from_const(percent: u32) -> Self {
         assert!(percent >= 1 && percent <= 100);
         Self(percent)
     }

@@ -26,7 +26,7 @@ impl PolicyTerms {
     /// asked for within 3 days). It counts as version 0.
     pub const INITIAL: Self = Self {
         version: 0,
-        void_refund_percent: Percent::of_a_constant(limits::VOID_REFUND_PERCENT_DEFAULT),
+        void_refund_percent: Percent::from_const(limits::VOID_REFUND_PERCENT_DEFAULT),
         void_window_ms: limits::VOID_WINDOW_MS_DEFAULT,
     };
 

@@ -16,7 +16,7 @@ pub const LEARNERS_MAX: usize = 4;
 pub const PROMOTE_LAG_ENTRIES_MAX: u64 = 1_000;
 /// A member that has not responded to heartbeats for this long counts as unreachable in a
 /// membership change. The timeout in effect is never shorter than an election.
-pub const MEMBER_HEARD_WITHIN: Duration = Duration::from_secs(1);
+pub const MEMBER_CONTACT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Characters in a node's `host:port` address. A host name has at most 253.
 pub const ADDRESS_CHARS_MAX: usize = 253 + 6;
 /// Characters in a cluster's name.
@@ -42,7 +42,7 @@ pub const APPEND_ENTRIES_MERGED_MAX: u64 = 256;
 pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
-pub const APPEND_ANSWER_WITHIN: Duration = Duration::from_secs(2);
+pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 /// Backoff before retrying an unreachable peer.
 pub const PEER_BACKOFF: Duration = Duration::from_millis(50);
 /// How long a peer's last clock reading is used to estimate its clock. At 50 ppm, two clocks drift
@@ -55,14 +55,14 @@ pub const APPLY_COMMANDS_MAX: usize = 4_000;
 /// append.
 pub const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
 /// Timeout for sending and installing a snapshot. It allows for gigabytes over a slow link.
-pub const SNAPSHOT_INSTALL_WITHIN: Duration = Duration::from_secs(600);
+pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// Delay before a pending snapshot request is repeated.
 pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
 /// Timeout of one ReadIndex round from a follower to the leader. Several rounds fit in a caller's
 /// deadline.
-pub const READ_INDEX_WITHIN: Duration = Duration::from_millis(500);
+pub const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
 /// Polling interval for changes of which openraft sends no notification.
-pub const WATCH_INTERVAL: Duration = Duration::from_millis(10);
+pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 // Proposal queue (`consensus::admission`). Each limit is compared with the commands queued in all
 // priority classes together.
@@ -82,32 +82,32 @@ pub const QUEUE_BATCH_COMMANDS_MAX: usize = 10_000;
 /// Batches per priority class that a follower has in flight to the leader.
 pub const FORWARDS_IN_FLIGHT_MAX: usize = 4;
 /// Lower bound of the adaptive timeout after which a forwarded batch is sent again.
-pub const FORWARD_ANSWER_WITHIN: Duration = Duration::from_secs(1);
+pub const FORWARD_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// Delay before retrying a proposal that certainly had no effect (no quorum, no connection). An
 /// election lasts many times as long.
-pub const PROPOSE_AGAIN_AFTER: Duration = Duration::from_millis(10);
+pub const PROPOSE_RETRY_DELAY: Duration = Duration::from_millis(10);
 /// Polling interval for orders to expire. The shortest payment window is one second.
 pub const EXPIRY_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout of a proposal to expire orders.
-pub const EXPIRY_PROPOSE_WITHIN: Duration = Duration::from_secs(5);
+pub const EXPIRY_PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 // Failure detection
 
 /// A node is isolated once it has had no contact with a leader for this many maximum election
 /// timeouts. A normal election takes two.
-pub const CUT_OFF_AFTER_ELECTIONS: u32 = 4;
+pub const ISOLATED_AFTER_ELECTION_TIMEOUTS: u32 = 4;
 /// Interval at which a node compares state digests with its peers, which is how long a diverged
 /// ledger may go on serving. A round is one small message to each peer.
 pub const DIGEST_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a digest request. The peer may first have to apply what this node has applied.
-pub const DIGEST_WITHIN: Duration = Duration::from_millis(500);
+pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
 /// A disk has stalled if writes are pending and the log has synced nothing for this long, or
 /// likewise the ledger has applied nothing. Healthy network disks pause for hundreds of
 /// milliseconds, and a new leader must be serving three seconds after the last sync.
 pub const DISK_STALL_MAX: Duration = Duration::from_secs(1);
 /// Polling interval for the log's sync progress, for members with low disk space, and for
 /// divergence of the leader's ledger.
-pub const DISK_LOOK_INTERVAL: Duration = Duration::from_millis(100);
+pub const DISK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Minimum interval between leadership transfers by a leader that is low on disk space. Each
 /// attempt pauses writes, and leadership must not bounce between nodes.
-pub const DISK_LOW_HAND_OVER_PAUSE: Duration = Duration::from_secs(5);
+pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);

@@ -14,3 +14,6 @@ pub use format::*;
 pub use operations::*;
 pub use storage::*;
 pub use transport::*;
+
+#[doc(hidden)]
+pub use crate::aliases::limits::*;

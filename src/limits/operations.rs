@@ -9,18 +9,18 @@ pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of one attempt, after which the CLI tries the next server with the same id.
 pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay between two rounds over all servers.
-pub const CLI_RETRY_PAUSE: Duration = Duration::from_millis(50);
+pub const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Polling interval while waiting for a new member to join or catch up.
-pub const MEMBER_LOOK_PAUSE: Duration = Duration::from_millis(250);
+pub const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Timeout per node for a command that polls all nodes.
-pub const HEALTH_LOOK_WITHIN: Duration = Duration::from_secs(2);
+pub const HEALTH_POLL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Polling interval while waiting for the cluster to become healthy.
-pub const HEALTH_LOOK_PAUSE: Duration = Duration::from_millis(250);
+pub const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval of the check whether a drained node is the leader.
-pub const DRAIN_LOOK_INTERVAL: Duration = Duration::from_millis(100);
+pub const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Range of the refresh interval of a command that repeats its output.
-pub const LOOK_EVERY_MIN: Duration = Duration::from_millis(100);
-pub const LOOK_EVERY_MAX: Duration = Duration::from_secs(60 * 60);
+pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
+pub const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
 /// Bytes in one line of an audit export, which has the record both in hexadecimal and decoded.
 pub const AUDIT_LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
@@ -35,7 +35,7 @@ pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
 /// wrong key may report ready for this long after it applies the first such series.
 pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval of the check that logs when peers become unreachable or return.
-pub const PEERS_LOOK_INTERVAL: Duration = Duration::from_secs(1);
+pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 // Disk space
 
@@ -47,17 +47,17 @@ pub const DISK_FLOOR_BYTES_MAX: u64 = 1 << 40;
 /// Hysteresis: a low disk recovers once its free space exceeds the floor by the floor divided by
 /// this. A short-lived table file then cannot make the node flap between rejecting and accepting
 /// orders.
-pub const DISK_FLOOR_MARGIN_PARTS: u64 = 4;
+pub const DISK_FLOOR_HYSTERESIS_DIVISOR: u64 = 4;
 /// Polling interval for free disk space. Even a fast disk needs this long to write a quarter of the
 /// default floor.
-pub const DISK_ROOM_INTERVAL: Duration = Duration::from_millis(250);
+pub const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 // Shutdown
 
 /// Timeout of one attempt to transfer leadership: a little more than an election.
-pub const HAND_OVER_TRY_WITHIN: Duration = Duration::from_millis(500);
+pub const TRANSFER_ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Delay between two attempts to transfer leadership at shutdown.
-pub const HAND_OVER_RETRY_PAUSE: Duration = Duration::from_millis(20);
+pub const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long blocking work may delay the exit after everything else has stopped.
 pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -72,7 +72,7 @@ pub const LATENCY_BOUNDS_US: [u64; 14] =
     [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000];
 /// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
 /// every scrape.
-pub const FIGURES_INTERVAL: Duration = Duration::from_secs(10);
+pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 // Logging
 
@@ -84,7 +84,7 @@ pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
 pub const LOG_FILTER_CHARS_MAX: usize = 256;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write
 /// gigabytes a day.
-pub const LOG_FILTER_FOR_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+pub const LOG_FILTER_DURATION_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 // Debug bundles
 
@@ -101,7 +101,7 @@ pub const DEBUG_CHUNKS_AHEAD: usize = 4;
 pub const DEBUG_BUNDLES_MAX: usize = 2;
 /// The longest interval between a bundle's two metric scrapes. A graceful shutdown may have to wait
 /// this long.
-pub const DEBUG_METRICS_APART_MAX: Duration = Duration::from_secs(5);
+pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 /// File names in one directory listing of a bundle.
 pub const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.

@@ -37,9 +37,9 @@ pub const LEDGER_BLOCK_CACHE_BYTES: usize = 128 * 1024 * 1024;
 /// this one keeps the small files that snapshots flush from piling up.
 pub const LEDGER_COMPACTION_FILES: i32 = 8;
 /// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
-pub const LEDGER_FILES_SLOW: i32 = 4 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 4 * LEDGER_COMPACTION_FILES;
 /// Level-0 files at which RocksDB stops the ledger's writes.
-pub const LEDGER_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
+pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
 /// Target size of a compacted table file. It is large because each file stays open and a ledger
 /// never shrinks.
 pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
@@ -47,7 +47,7 @@ pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
 /// when it was written. Without a delay, that compaction runs in the middle of a rush and takes a
 /// CPU-starved node longer than the preceding flush. With a delay of a full day it could hit the
 /// next day's rush.
-pub const LEDGER_REWRITE_AFTER: Duration = Duration::from_secs(12 * 60 * 60);
+pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration = Duration::from_secs(12 * 60 * 60);
 /// Fraction of a memtable used for its Bloom filter. Most look-ups are for new ids.
 pub const LEDGER_WRITE_BUFFER_BLOOM_SHARE: f64 = 0.05;
 /// Gives a false-positive rate of about 1 %, each of which costs a block read.
@@ -61,7 +61,7 @@ pub const RECENT_PAYMENTS_MAX: usize = 32_768;
 pub const RECENT_GATEWAYS_MAX: usize = 8;
 /// Refunds read per page when a ledger totals its refunds due, as it opens and before it serves.
 /// Each takes under 300 bytes.
-pub const REFUNDS_COUNTED_AT_ONCE: usize = 1_000;
+pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
 /// Digests kept of the most recently applied entries, at 40 bytes each.
 pub const RECENT_DIGESTS_MAX: usize = 4_096;
 

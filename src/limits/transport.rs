@@ -16,10 +16,10 @@ pub const CALL_BYTES_MAX: usize = 8 * 1024;
 pub const PEER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Printed codes in one response, at 24 bytes each: two orders of the maximum size, or a batch of a
 /// thousand typical ones.
-pub const ANSWER_CODES_MAX: u32 = 20_000;
-const _: () = assert!(ANSWER_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
+pub const RESPONSE_CODES_MAX: u32 = 20_000;
+const _: () = assert!(RESPONSE_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
 /// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
-pub const CODES_PRINTED_AT_ONCE: u32 = 1_000;
+pub const CODES_PER_YIELD: u32 = 1_000;
 
 // Deadlines and retries
 
@@ -32,7 +32,7 @@ pub const CALL_DEADLINE_MAX: Duration = Duration::from_secs(60);
 pub const CALL_DEADLINE_RESERVE: Duration = Duration::from_millis(10);
 /// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
 /// the caller's deadline is sooner. It equals the default deadline.
-pub const CALL_BODY_WITHIN: Duration = CALL_DEADLINE_DEFAULT;
+pub const CALL_BODY_TIMEOUT: Duration = CALL_DEADLINE_DEFAULT;
 /// Retry delay suggested for a call that did not complete.
 pub const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Retry delay for a call that was shed because of overload.
@@ -72,11 +72,11 @@ pub const NEW_ORDER_CALLS_MAX: usize = 600;
 /// leaves enough orders to share a log entry and its sync.
 pub const NEW_ORDER_CALLS_MIN: usize = 64;
 /// Latency of a new order above which the limit falls. The slowest orders take two or three times
-/// this, which concurrent payments can afford ([`WEBHOOK_ANSWER_WITHIN`]). A target of 250 ms gives
+/// this, which concurrent payments can afford ([`WEBHOOK_RESPONSE_TIMEOUT`]). A target of 250 ms gives
 /// smaller entries and an eighth less goodput in `overload-3x`.
-pub const NEW_ORDER_ANSWER_TARGET: Duration = Duration::from_millis(400);
+pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
 /// Lower bound of that target, so that one caller's short deadline cannot get other callers shed.
-pub const NEW_ORDER_ANSWER_TARGET_MIN: Duration = Duration::from_millis(100);
+pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
 /// Bytes of batch calls in flight at which further batches are shed. This is hundreds of full
 /// batches, a few of which fill the proposal queue.
 pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
@@ -94,10 +94,10 @@ pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
 pub const STREAM_COMMANDS_IN_FLIGHT_MAX: usize = 5 * BATCH_COMMANDS_MAX;
 /// How long a connection is not polled after some of its calls were shed
 /// (`transport::connection::http2`). Its other calls and their responses are delayed by as much.
-pub const REFUSED_CONNECTION_RESTS: Duration = Duration::from_millis(50);
+pub const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
 /// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
 /// at once.
-pub const REFUSED_BODIES_MAX: usize = 4_096;
+pub const SHED_BODIES_MAX: usize = 4_096;
 
 // Connections
 
@@ -110,7 +110,7 @@ pub const CLIENT_CONNECTIONS_MAX: usize = 256;
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// Streams that the node resets for HTTP/2 protocol errors over a connection's lifetime, before it
 /// closes the connection (CVE-2019-9514).
-pub const CONNECTION_BROKEN_CALLS_MAX: usize = 1_024;
+pub const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
 /// Bytes held by calls and unread responses on all client connections, above which a connection
 /// that exceeds its share is closed (`transport::connection::send_buffer`). It is twice what
 /// `CALLS_MAX` calls and their responses need.
@@ -126,9 +126,9 @@ pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
 pub const PUBLIC_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 pub const PUBLIC_CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Backoff after a failed `accept`.
-pub const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+pub const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// A new gRPC connection is closed unless it sends the HTTP/2 preface in this time.
-pub const HTTP2_PREFACE_WITHIN: Duration = Duration::from_secs(5);
+pub const HTTP2_PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
 /// An idle connection is pinged after this long.
 pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The connection is closed if the ping is not acknowledged in this time.
@@ -141,12 +141,12 @@ pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// A peer connection is closed when data stays unacknowledged for this long (`TCP_USER_TIMEOUT`,
 /// RFC 5482), which allows two retransmissions on a local network. The same happens if the peer
 /// stalls for this long with a full receive buffer.
-pub const PEER_UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(1);
+pub const PEER_TCP_USER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for adding one member to a new cluster, which takes a connection and a small write. It
 /// is shorter than `CLI_ATTEMPT_TIMEOUT`.
-pub const JOIN_WITHIN: Duration = Duration::from_secs(2);
+pub const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay between the rounds in which a node requests an id, or asks the members for their cluster.
-pub const JOIN_RETRY_PAUSE: Duration = Duration::from_millis(250);
+pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 // Reads, lists and streaming responses
 
@@ -164,12 +164,12 @@ pub const READS_WAITING_MAX: usize = 4_096;
 /// Concurrent ledger scans and log exports. A tool runs one of each. A scan occupies one of the 512
 /// blocking threads, which log reads need too, and pins a ledger snapshot, which keeps old records
 /// on disk.
-pub const LONG_ANSWERS_MAX: usize = 8;
+pub const STREAMING_RESPONSES_MAX: usize = 8;
 /// Records of a scan or an export that are read ahead of the network.
-pub const LONG_ANSWER_RECORDS_AHEAD: usize = 64;
+pub const STREAMING_RECORDS_AHEAD: usize = 64;
 /// How long a streaming response waits for its client to read more. The network may stall, and the
 /// client may be processing what it has received.
-pub const LONG_ANSWER_READ_WITHIN: Duration = Duration::from_secs(30);
+pub const STREAMING_READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Concurrent event watches. Each buffers a few responses but pins no ledger state.
 pub const WATCHES_MAX: usize = 16;
 /// Log entries read ahead for a watch or an audit export: under 3 MiB even with full batches.
@@ -185,11 +185,11 @@ pub const PAGE_SIZE_DEFAULT: u32 = 100;
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
-pub const LISTS_KEPT_MAX: usize = 16;
+pub const OPEN_LISTS_MAX: usize = 16;
 /// How long a list must be idle before a new list may evict it.
 pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
 /// How long a list's state is kept after its latest page was read.
-pub const LIST_KEPT_FOR: Duration = Duration::from_secs(60);
+pub const LIST_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
 pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;
 /// Log entries in one read of an export.
@@ -206,20 +206,20 @@ pub const WEBHOOK_BODY_BYTES_MAX: usize = 64 * 1024;
 pub const WEBHOOK_MESSAGE_CHARS_MAX: usize = 300;
 /// Time from a notification's headers to its response. Gateways require five seconds, and are
 /// promised two.
-pub const WEBHOOK_ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Timeout of Midtrans' GET Status call: the part of the response time that the commit does not
 /// need.
-pub const MIDTRANS_STATUS_WITHIN: Duration = Duration::from_millis(800);
+pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_millis(800);
 /// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
 /// ones are shed and retried by the gateway.
-pub const WEBHOOK_NOTICES_MAX: usize = 512;
+pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;
 /// Concurrent connections on the webhook port. It is twice the limit on notifications, so that a
 /// shed notification gets its rejection without waiting.
-pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * WEBHOOK_NOTICES_MAX;
+pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * WEBHOOKS_IN_FLIGHT_MAX;
 /// Time that a connection is given to send its notification while others wait for a slot. It is
 /// many times the network latency from a gateway.
-pub const WEBHOOK_KEPT_FOR: Duration = Duration::from_millis(500);
+pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for a notification's request headers, and for an idle connection.
-pub const WEBHOOK_HEAD_WITHIN: Duration = Duration::from_secs(5);
+pub const WEBHOOK_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::limits;
-use crate::storage::{DiskFigures, StorageError};
+use crate::storage::{DiskStats, StorageError};
 
 #[derive(Debug)]
 pub struct DiskFloor {
@@ -24,7 +24,7 @@ impl DiskFloor {
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the floor by a margin.
     pub fn judge(&mut self, free_bytes: u64) -> bool {
-        let margin = if self.is_low { self.floor_bytes / limits::DISK_FLOOR_MARGIN_PARTS } else { 0 };
+        let margin = if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
         // Free space equal to the floor is enough.
         self.is_low = free_bytes < self.floor_bytes.saturating_add(margin);
         self.is_low
@@ -33,11 +33,11 @@ impl DiskFloor {
     /// Calls `on_change` when the disk becomes low and when it recovers. Never returns.
     pub async fn watch(
         mut self,
-        read: impl Fn() -> Result<DiskFigures, StorageError> + Send + Sync + 'static,
+        read: impl Fn() -> Result<DiskStats, StorageError> + Send + Sync + 'static,
         on_change: impl Fn(bool),
     ) {
         let read = Arc::new(read);
-        let mut ticks = interval(limits::DISK_ROOM_INTERVAL);
+        let mut ticks = interval(limits::DISK_SPACE_POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
@@ -83,7 +83,7 @@ mod tests {
     #[tokio::test]
     async fn reports_each_change_once_and_ignores_read_errors() {
         let gone = || Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() });
-        let free = |free_bytes| Ok(DiskFigures { size_bytes: 10_000, free_bytes });
+        let free = |free_bytes| Ok(DiskStats { size_bytes: 10_000, free_bytes });
         let mut answers = vec![free(2_000), free(10), free(20), gone(), free(0), free(5_000)].into_iter();
         let (asked, mut told) = tokio::sync::mpsc::unbounded_channel();
         let answers = parking_lot::Mutex::new(move || answers.next().unwrap_or_else(gone));

@@ -28,7 +28,7 @@ pub async fn serve<O: Observed>(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> std::io::Result<()> {
     let router = Router::new()
-        .route("/metrics", get(page::<O>))
+        .route("/metrics", get(metrics_page::<O>))
         .route("/livez", get(async || "ok\n"))
         .route("/readyz", get(readyz::<O>))
         .route("/startupz", get(startupz::<O>))
@@ -36,7 +36,7 @@ pub async fn serve<O: Observed>(
     axum::serve(listener, router).with_graceful_shutdown(stop).await
 }
 
-async fn page<O: Observed>(State(metrics): State<Arc<Metrics<O>>>) -> Response {
+async fn metrics_page<O: Observed>(State(metrics): State<Arc<Metrics<O>>>) -> Response {
     // Rendering reads the ledger, so it must not block a worker thread.
     let rendered = tokio::task::spawn_blocking(move || metrics.render()).await;
     match rendered.map_err(|error| error.to_string()).and_then(|page| page) {
@@ -47,7 +47,7 @@ async fn page<O: Observed>(State(metrics): State<Arc<Metrics<O>>>) -> Response {
 
 async fn readyz<O: Observed>(State(metrics): State<Arc<Metrics<O>>>, Query(query): Query<HashMap<String, String>>) -> Response {
     let excluded: Vec<&str> = query.get("exclude").map(|names| names.split(',').collect()).unwrap_or_default();
-    answer("readyz", metrics.readiness(), &excluded, query.contains_key("verbose"))
+    probe_response("readyz", metrics.readiness(), &excluded, query.contains_key("verbose"))
 }
 
 /// Checks only that the process has started, so it keeps passing once it has passed.
@@ -56,11 +56,11 @@ async fn startupz<O: Observed>(
     Query(query): Query<HashMap<String, String>>,
 ) -> Response {
     let checks = metrics.readiness().into_iter().filter(|check| check.name == "started").collect();
-    answer("startupz", checks, &[], query.contains_key("verbose"))
+    probe_response("startupz", checks, &[], query.contains_key("verbose"))
 }
 
 /// Always lists failing checks, and lists passing checks only if `is_verbose`.
-fn answer(probe: &str, checks: Vec<Check>, excluded: &[&str], is_verbose: bool) -> Response {
+fn probe_response(probe: &str, checks: Vec<Check>, excluded: &[&str], is_verbose: bool) -> Response {
     let mut text = String::new();
     let mut is_ok = true;
     for check in checks {

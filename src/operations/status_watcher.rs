@@ -14,16 +14,16 @@ use crate::consensus::NodeStatus;
 
 /// State observed since the process started.
 #[derive(Debug)]
-pub struct Seen {
+pub struct StatusWatcher {
     leader_changes: AtomicU64,
     /// The other configured members, used until the cluster is initialised.
     configured: Vec<u64>,
-    others: Mutex<Others>,
+    reachability: Mutex<Reachability>,
 }
 
 /// Reachability of the other nodes, as seen from this one.
 #[derive(Debug, Default)]
-struct Others {
+struct Reachability {
     leads_since: Option<Instant>,
     /// When each unreachable peer became unreachable. Kept while another node leads, so that the
     /// peer is not logged again if this node regains leadership.
@@ -36,7 +36,7 @@ struct Others {
 struct WithoutLeader {
     since: Instant,
     /// The loss has lasted long enough to be logged.
-    is_told: bool,
+    is_logged: bool,
 }
 
 /// A change of reachability to log.
@@ -45,13 +45,13 @@ enum Change {
     Gone { peer: u64 },
     Back { peer: u64, after: Duration },
     LeaderLost,
-    LeaderHeard { after: Duration },
+    LeaderBack { after: Duration },
 }
 
-impl Seen {
+impl StatusWatcher {
     #[must_use]
     pub fn new(configured: impl IntoIterator<Item = u64>) -> Self {
-        Self { leader_changes: AtomicU64::new(0), configured: configured.into_iter().collect(), others: Mutex::default() }
+        Self { leader_changes: AtomicU64::new(0), configured: configured.into_iter().collect(), reachability: Mutex::default() }
     }
 
     #[must_use]
@@ -71,7 +71,7 @@ impl Seen {
     /// Logs the changes from `before` to `now`. `answer_within` is how long a peer may be silent
     /// before it counts as unreachable.
     pub fn note(&self, before: &NodeStatus, now: &NodeStatus, answer_within: Duration) {
-        self.note_others(now, answer_within);
+        self.log_reachability(now, answer_within);
         if now.leader != before.leader {
             if now.leader.is_some() {
                 self.leader_changes.fetch_add(1, Relaxed);
@@ -89,8 +89,8 @@ impl Seen {
         }
     }
 
-    fn note_others(&self, now: &NodeStatus, answer_within: Duration) {
-        let changes = self.others.lock().look(now, answer_within, Instant::now());
+    fn log_reachability(&self, now: &NodeStatus, answer_within: Duration) {
+        let changes = self.reachability.lock().observe(now, answer_within, Instant::now());
         let (leader, term) = (now.leader, now.term);
         for change in changes {
             match change {
@@ -99,7 +99,7 @@ impl Seen {
                     tracing::info!(event = "peer_back", peer, term, away_seconds = after.as_secs(), "peer is reachable again");
                 }
                 Change::LeaderLost => tracing::warn!(event = "leader_lost", leader, term, "lost contact with the leader"),
-                Change::LeaderHeard { after } => {
+                Change::LeaderBack { after } => {
                     tracing::info!(
                         event = "leader_heard",
                         leader,
@@ -113,27 +113,27 @@ impl Seen {
     }
 }
 
-impl Others {
-    fn look(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
-        let of_leader = self.look_for_leader(now, answer_within, at);
-        of_leader.into_iter().chain(self.look_for_followers(now, answer_within, at)).collect()
+impl Reachability {
+    fn observe(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
+        let of_leader = self.observe_leader(now, answer_within, at);
+        of_leader.into_iter().chain(self.observe_followers(now, answer_within, at)).collect()
     }
 
-    fn look_for_leader(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Option<Change> {
+    fn observe_leader(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Option<Change> {
         if now.hears_leader || now.leads() || !now.initialized {
-            let was = self.without_leader.take().filter(|without| without.is_told)?;
-            return Some(Change::LeaderHeard { after: at.duration_since(was.since) });
+            let was = self.without_leader.take().filter(|without| without.is_logged)?;
+            return Some(Change::LeaderBack { after: at.duration_since(was.since) });
         }
-        let without = self.without_leader.get_or_insert(WithoutLeader { since: at, is_told: false });
+        let without = self.without_leader.get_or_insert(WithoutLeader { since: at, is_logged: false });
         // An ordinary election is logged by its winner.
-        if without.is_told || at.duration_since(without.since) < answer_within {
+        if without.is_logged || at.duration_since(without.since) < answer_within {
             return None;
         }
-        without.is_told = true;
+        without.is_logged = true;
         Some(Change::LeaderLost)
     }
 
-    fn look_for_followers(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
+    fn observe_followers(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
         if !now.leads() {
             self.leads_since = None;
             return Vec::new();
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn counts_new_leader_but_not_lost_leader() {
-        let seen = Seen::new([1, 3]);
+        let seen = StatusWatcher::new([1, 3]);
         let without = NodeStatus { leader: None, ..healthy() };
         let other = NodeStatus { leader: Some(3), ..healthy() };
         seen.note(&healthy(), &healthy(), WITHIN);
@@ -189,8 +189,8 @@ mod tests {
 
     #[test]
     fn peer_is_logged_once_when_lost_and_once_when_back() {
-        let (mut others, start) = (Others::default(), Instant::now());
-        let mut look = |status: &NodeStatus, seconds| others.look(status, WITHIN, start + Duration::from_secs(seconds));
+        let (mut others, start) = (Reachability::default(), Instant::now());
+        let mut look = |status: &NodeStatus, seconds| others.observe(status, WITHIN, start + Duration::from_secs(seconds));
         let (all, without_3) = (leading(&[(1, true), (2, true), (3, true)]), leading(&[(1, true), (2, true), (3, false)]));
         assert_eq!(look(&without_3, 0), [], "a new leader has not asked yet");
         assert_eq!(look(&all, 1), []);
@@ -208,8 +208,8 @@ mod tests {
 
     #[test]
     fn only_prolonged_leader_loss_is_logged() {
-        let (mut others, start) = (Others::default(), Instant::now());
-        let mut look = |status: &NodeStatus, ms| others.look(status, WITHIN, start + Duration::from_millis(ms));
+        let (mut others, start) = (Reachability::default(), Instant::now());
+        let mut look = |status: &NodeStatus, ms| others.observe(status, WITHIN, start + Duration::from_millis(ms));
         let without = NodeStatus { hears_leader: false, ..healthy() };
         let unmade = NodeStatus { initialized: false, ..without.clone() };
         assert_eq!(look(&unmade, 0), []);
@@ -222,7 +222,7 @@ mod tests {
         assert_eq!(look(&without, 22_000), []);
         assert_eq!(
             look(&leading(&[(1, false), (2, true)]), 26_500),
-            [Change::LeaderHeard { after: Duration::from_millis(6_500) }]
+            [Change::LeaderBack { after: Duration::from_millis(6_500) }]
         );
     }
 }

@@ -11,14 +11,14 @@ use arc_swap::ArcSwap;
 use crate::clock;
 use crate::counters::Counter;
 use crate::domain::invariants::Contradiction;
-use crate::storage::{DiskFigures, StorageError, StoreFigures};
+use crate::storage::{DiskStats, StorageError, StoreStats};
 
 /// One sample of the storage statistics.
 #[derive(Debug, Clone, Default)]
-pub struct Answer {
-    pub disk: DiskFigures,
-    pub log: StoreFigures,
-    pub ledger: StoreFigures,
+pub struct StorageSample {
+    pub disk: DiskStats,
+    pub log: StoreStats,
+    pub ledger: StoreStats,
     pub contradictions: Vec<Contradiction>,
     /// Time of the sample in Unix milliseconds; 0 before the first sample.
     pub at_ms: u64,
@@ -28,14 +28,14 @@ pub struct Answer {
 }
 
 #[derive(Debug, Default)]
-pub struct Figures {
-    last: ArcSwap<Answer>,
+pub struct StorageStatsCache {
+    last: ArcSwap<StorageSample>,
     violations: [Counter; Contradiction::ALL.len()],
 }
 
-impl Figures {
+impl StorageStatsCache {
     #[must_use]
-    pub fn last(&self) -> Arc<Answer> {
+    pub fn last(&self) -> Arc<StorageSample> {
         self.last.load_full()
     }
 
@@ -45,14 +45,14 @@ impl Figures {
     }
 
     /// Stores a new sample. On an error, the last sample stays and grows stale.
-    pub fn take(&self, asked: Result<Answer, StorageError>) {
+    pub fn take(&self, asked: Result<StorageSample, StorageError>) {
         let before = self.last.load();
         let at_ms = clock::unix_ms();
         let answer = match asked {
             Ok(answer) => {
                 let is_so = answer.contradictions.contains(&Contradiction::IssuedWithoutPayment);
                 let since = is_so.then(|| before.paid_not_issued_since_ms.unwrap_or(at_ms));
-                Answer { at_ms, paid_not_issued_since_ms: since, ..answer }
+                StorageSample { at_ms, paid_not_issued_since_ms: since, ..answer }
             }
             Err(error) => {
                 tracing::warn!(event = "figures_missing", %error, "failed to read storage statistics");
@@ -78,19 +78,19 @@ impl Figures {
 mod tests {
     use super::*;
 
-    fn counted(figures: &Figures) -> Vec<(Contradiction, u64)> {
+    fn counted(figures: &StorageStatsCache) -> Vec<(Contradiction, u64)> {
         figures.violations().filter(|(_, count)| *count > 0).collect()
     }
 
     #[test]
     fn contradiction_is_counted_by_kind_in_every_sample() {
-        let figures = Figures::default();
-        figures.take(Ok(Answer::default()));
+        let figures = StorageStatsCache::default();
+        figures.take(Ok(StorageSample::default()));
         assert_eq!(counted(&figures), []);
         for found in Contradiction::ALL {
-            figures.take(Ok(Answer { contradictions: vec![found], ..Answer::default() }));
+            figures.take(Ok(StorageSample { contradictions: vec![found], ..StorageSample::default() }));
         }
-        figures.take(Ok(Answer { contradictions: vec![Contradiction::Stock], ..Answer::default() }));
+        figures.take(Ok(StorageSample { contradictions: vec![Contradiction::Stock], ..StorageSample::default() }));
         assert_eq!(figures.last().paid_not_issued_since_ms, None);
         let expected = [(Contradiction::Money, 1), (Contradiction::IssuedWithoutPayment, 1), (Contradiction::Stock, 2)];
         assert_eq!(counted(&figures), expected);
@@ -98,23 +98,23 @@ mod tests {
 
     #[test]
     fn paid_not_issued_age_starts_at_first_sample() {
-        let figures = Figures::default();
-        let told = || Answer { contradictions: vec![Contradiction::IssuedWithoutPayment], ..Answer::default() };
+        let figures = StorageStatsCache::default();
+        let told = || StorageSample { contradictions: vec![Contradiction::IssuedWithoutPayment], ..StorageSample::default() };
         figures.take(Ok(told()));
         let first = figures.last().paid_not_issued_since_ms;
         assert_eq!(first, Some(figures.last().at_ms));
         figures.take(Ok(told()));
         assert_eq!(figures.last().paid_not_issued_since_ms, first);
-        figures.take(Ok(Answer::default()));
+        figures.take(Ok(StorageSample::default()));
         assert_eq!(figures.last().paid_not_issued_since_ms, None);
     }
 
     #[test]
     fn read_error_keeps_last_sample_and_its_time() {
-        let figures = Figures::default();
+        let figures = StorageStatsCache::default();
         assert_eq!(figures.last().at_ms, 0);
-        let disk = DiskFigures { size_bytes: 10, free_bytes: 4 };
-        figures.take(Ok(Answer { disk, ..Answer::default() }));
+        let disk = DiskStats { size_bytes: 10, free_bytes: 4 };
+        figures.take(Ok(StorageSample { disk, ..StorageSample::default() }));
         let before = figures.last();
         figures.take(Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() }));
         assert_eq!((figures.last().disk, figures.last().at_ms), (disk, before.at_ms));

@@ -1,8 +1,8 @@
 //! Application of committed entries to a ledger. The RocksDB store and the simulated store share
 //! this code, so they compute the same ledger time, state digest and audit records.
 
-use super::audit_record::AuditName;
-use super::codec::{Audited, encode_audited};
+use super::audit_record::AuditHash;
+use super::codec::{AuditBodyRef, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
 use crate::domain::ledger::Edit;
@@ -42,7 +42,7 @@ pub fn apply_entry<V: LedgerView>(
             }
         }
         EntryBody::Membership(membership) => {
-            meta.cluster.membership_changes(meta.membership.as_ref(), membership);
+            meta.cluster.on_membership_change(meta.membership.as_ref(), membership);
             meta.membership = Some(AppliedMembership { position: Some(entry.position), membership: Some(membership.clone()) });
         }
     }
@@ -57,18 +57,18 @@ pub fn apply_entry<V: LedgerView>(
     }
     let ledger_time = overlay.totals()?.ledger_time;
     let body = match &entry.body {
-        EntryBody::Blank => Audited::Blank,
-        EntryBody::Commands(batch) => Audited::Commands {
+        EntryBody::Blank => AuditBodyRef::Blank,
+        EntryBody::Commands(batch) => AuditBodyRef::Commands {
             batch,
             replies: replies.iter().collect(),
             expired: expired.iter().map(|(offset, orders)| (*offset, orders.as_slice())).collect(),
             cluster: cluster_outcome,
         },
-        EntryBody::Membership(membership) => Audited::Membership(membership),
+        EntryBody::Membership(membership) => AuditBodyRef::Membership(membership),
     };
-    let value = encode_audited(entry.position, meta.audit_head, ledger_time, body);
+    let value = encode_audit_parts(entry.position, meta.audit_head, ledger_time, body);
     let audit = EncodedRecord { key: keys::audit(entry.position.index), value };
-    let head = AuditName::of(&audit.value);
+    let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
     Ok(AppliedEntry { replies, edits, records, audit })
@@ -89,7 +89,7 @@ fn apply_batch<V: LedgerView>(
     let (mut replies, mut all_expired) = (Vec::with_capacity(batch.commands.len()), Vec::new());
     for (offset, command) in (0..).zip(&batch.commands) {
         let decision = domain::apply(overlay, Place { log_index, offset }, now, command)?;
-        let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired).collect();
+        let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {
             all_expired.push((offset, expired));
         }
@@ -103,7 +103,7 @@ fn apply_batch<V: LedgerView>(
 
 /// Returns the order that `change` expires, if any. No client receives a reply for an expiry, so
 /// the audit record lists these orders.
-fn expired(change: &Change) -> Option<OrderId> {
+fn expired_order(change: &Change) -> Option<OrderId> {
     match change {
         Change::Order(order) if matches!(order.state, OrderState::Expired { .. }) => Some(order.id),
         _ => None,

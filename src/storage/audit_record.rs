@@ -6,9 +6,9 @@ use crate::domain::{Command, LedgerTime, OrderId, Reply};
 
 /// The BLAKE3 hash of an audit record's bytes. Exports call it the record's `name`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct AuditName(pub [u8; 32]);
+pub struct AuditHash(pub [u8; 32]);
 
-impl AuditName {
+impl AuditHash {
     /// The previous hash of the first record.
     pub const GENESIS: Self = Self([0; 32]);
 
@@ -24,7 +24,7 @@ impl AuditName {
 }
 
 /// 64 lower-case hexadecimal digits.
-impl std::fmt::Display for AuditName {
+impl std::fmt::Display for AuditHash {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
@@ -34,7 +34,7 @@ impl std::fmt::Display for AuditName {
 #[derive(Debug, Clone, PartialEq)]
 pub struct AuditRecord {
     pub position: LogPosition,
-    pub previous: AuditName,
+    pub previous: AuditHash,
     /// The ledger time after the entry.
     pub ledger_time: LedgerTime,
     pub body: AuditBody,

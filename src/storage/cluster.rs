@@ -13,10 +13,13 @@ use crate::domain::LedgerTime;
 use crate::limits;
 use crate::storage::{AppliedMembership, Membership};
 
+#[doc(hidden)]
+pub use crate::aliases::storage_cluster::*;
+
 /// Chosen by the caller that requests the token.
 pub type TokenId = [u8; 16];
 /// The identifier that a joining node generates for itself before it has a node id.
-pub type Joiner = [u8; 16];
+pub type JoinerId = [u8; 16];
 
 /// A command on the cluster state. It never shares a log entry with ledger commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +32,7 @@ pub enum ClusterCommand {
     },
     AdmitNode {
         token: TokenId,
-        joiner: Joiner,
+        joiner: JoinerId,
     },
 }
 
@@ -83,13 +86,13 @@ pub struct ClusterState {
 pub struct Token {
     pub secret: [u8; 32],
     pub expires_at: LedgerTime,
-    pub admitted: Option<Admitted>,
+    pub admitted: Option<AdmittedNode>,
 }
 
 /// The node that a token admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Admitted {
-    pub joiner: Joiner,
+pub struct AdmittedNode {
+    pub joiner: JoinerId,
     pub node_id: u64,
     /// The node has appeared in a membership, so its absence from a later one means removal.
     pub was_member: bool,
@@ -141,7 +144,7 @@ impl ClusterState {
     fn admit(
         &mut self,
         token: TokenId,
-        joiner: Joiner,
+        joiner: JoinerId,
         membership: Option<&AppliedMembership>,
         now: LedgerTime,
     ) -> Result<ClusterOutcome, ClusterRefusal> {
@@ -155,7 +158,7 @@ impl ClusterState {
             None if token.expires_at <= now => return Err(ClusterRefusal::TokenExpired),
             None if node_id > limits::NODE_ID_MAX => return Err(ClusterRefusal::IdsExhausted),
             None => {
-                token.admitted = Some(Admitted { joiner, node_id, was_member: false });
+                token.admitted = Some(AdmittedNode { joiner, node_id, was_member: false });
                 self.next_node_id = node_id + 1;
                 node_id
             }
@@ -164,11 +167,11 @@ impl ClusterState {
     }
 
     /// Records that membership `after` replaces `before`.
-    pub(super) fn membership_changes(&mut self, before: Option<&AppliedMembership>, after: &Membership) {
+    pub(super) fn on_membership_change(&mut self, before: Option<&AppliedMembership>, after: &Membership) {
         // The first membership, from `init`, leaves no cluster record. A ledger whose membership
         // never changed thus keeps its format 3 encoding.
         if before.is_some_and(|before| before.membership.is_some()) {
-            self.next_node_id = self.next_node_id(before).max(above_all(after));
+            self.next_node_id = self.next_node_id(before).max(id_after_highest(after));
         }
         let is_member = |id: u64| after.nodes.iter().any(|node| node.node_id == id);
         let is_voter = |id: u64| after.voter_sets.iter().any(|set| set.node_ids.contains(&id));
@@ -186,7 +189,7 @@ impl ClusterState {
     /// Returns an id greater than every id ever allocated.
     #[must_use]
     pub fn next_node_id(&self, membership: Option<&AppliedMembership>) -> u64 {
-        let members = membership.and_then(|applied| applied.membership.as_ref()).map_or(1, above_all);
+        let members = membership.and_then(|applied| applied.membership.as_ref()).map_or(1, id_after_highest);
         self.next_node_id.max(members)
     }
 
@@ -201,7 +204,7 @@ impl ClusterState {
     }
 }
 
-fn above_all(membership: &Membership) -> u64 {
+fn id_after_highest(membership: &Membership) -> u64 {
     membership.nodes.iter().map(|node| node.node_id).max().map_or(1, |highest| highest + 1)
 }
 
@@ -253,17 +256,17 @@ mod tests {
     #[test]
     fn removed_id_is_never_reused() {
         let mut state = ClusterState::default();
-        state.membership_changes(None, &of(&[1, 2, 3]));
+        state.on_membership_change(None, &of(&[1, 2, 3]));
         assert_eq!(state, ClusterState::default(), "as in format 3");
-        state.membership_changes(Some(&applied(&[1, 2, 3])), &of(&[1, 2]));
+        state.on_membership_change(Some(&applied(&[1, 2, 3])), &of(&[1, 2]));
         let two = applied(&[1, 2]);
         assert!(state.was_removed(3, Some(&two)) && !state.was_removed(2, Some(&two)) && !state.was_removed(4, Some(&two)));
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
         assert!(!state.was_removed(4, Some(&two)), "it is still joining");
         let with_learner = Membership { nodes: of(&[1, 2, 4]).nodes, ..of(&[1, 2]) };
-        state.membership_changes(Some(&two), &with_learner);
-        state.membership_changes(Some(&applied(&[1, 2, 4])), &of(&[1, 2]));
+        state.on_membership_change(Some(&two), &with_learner);
+        state.on_membership_change(Some(&applied(&[1, 2, 4])), &of(&[1, 2]));
         assert!(state.was_removed(4, Some(&two)));
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), ClusterOutcome::Refused(ClusterRefusal::TokenUnknown));
         state.apply(&issue(2), Some(&two), NOW);
@@ -276,7 +279,7 @@ mod tests {
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
         let with_learner = Membership { nodes: of(&[1, 2, 3, 4]).nodes, ..of(&[1, 2, 3]) };
-        state.membership_changes(Some(&three), &with_learner);
+        state.on_membership_change(Some(&three), &with_learner);
         let four = AppliedMembership { position: None, membership: Some(with_learner) };
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
         // This already holds during the joint configuration.
@@ -284,7 +287,7 @@ mod tests {
             voter_sets: [of(&[1, 2, 3]), of(&[1, 2, 4])].map(|of| of.voter_sets[0].clone()).into(),
             ..of(&[1, 2, 3, 4])
         };
-        state.membership_changes(Some(&four), &joint);
+        state.on_membership_change(Some(&four), &joint);
         let refused = ClusterOutcome::Refused(ClusterRefusal::TokenUnknown);
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), refused);
     }

@@ -24,12 +24,15 @@ use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 
 use super::codec::corrupt;
-use super::files::{create_dir, create_dir_durably, io, names_in, read_file, replace_file, sync_dir};
+use super::files::{create_dir, create_dir_durably, io, list_dir, read_file, replace_file, sync_dir};
 use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN};
-use super::ledger::refuse_remains;
-use super::{DiskFigures, LedgerMeta, LedgerStore, LogState, RocksLedger, RocksLog, StorageError, crash_point};
+use super::ledger::reject_leftover_files;
+use super::{DiskStats, LedgerMeta, LedgerStore, LogState, RocksLedger, RocksLog, StorageError, crash_point};
 pub use crate::proto::storage::NodeIdentity;
+
+#[doc(hidden)]
+pub use crate::aliases::storage_data_dir::*;
 
 const NODE: &str = "NODE";
 const JOINER: &str = "JOINER";
@@ -61,7 +64,7 @@ impl DataDir {
     pub fn open(path: &Path, node_id: u64) -> Result<Self, StorageError> {
         create_dir_durably(path)?;
         let lock = lock(path)?;
-        let found = read_file(&path.join(NODE))?.map(|bytes| identity_of(path, &bytes, node_id)).transpose()?;
+        let found = read_file(&path.join(NODE))?.map(|bytes| decode_identity_of_node(path, &bytes, node_id)).transpose()?;
         let data = Self { path: path.to_owned(), identity: Mutex::new(found.clone().unwrap_or_default()), lock };
         match found {
             None => data.create(node_id)?,
@@ -69,7 +72,7 @@ impl DataDir {
                 // Upgrade the format version before any data is written in the new format.
                 let present = NodeIdentity { format_version: FORMAT_VERSION, ..found };
                 data.replace_identity(&mut data.identity_lock(), present, || ())?;
-                data.forget_joiner()?;
+                data.remove_joiner_file()?;
             }
         }
         Ok(data)
@@ -104,15 +107,15 @@ impl DataDir {
     /// Initialises the directory on the first start: creates the stores, then `NODE`.
     fn create(&self, node_id: u64) -> Result<(), StorageError> {
         create_dir(&self.log_path())?;
-        refuse_remains(&self.log_path())?;
+        reject_leftover_files(&self.log_path())?;
         let log = RocksLog::open(&self.log_path())?;
         crash_point::reach("data_dir.create.after_log");
         if log.read_state()? != LogState::default() {
-            return Err(self.without_node("log"));
+            return Err(self.missing_identity_error("log"));
         }
         let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
         if ledger.meta() != LedgerMeta::default() || ledger.current_snapshot().is_some() {
-            return Err(self.without_node("ledger"));
+            return Err(self.missing_identity_error("ledger"));
         }
         drop((log, ledger));
         // Make the directory entries durable before `NODE`, which requires them.
@@ -126,13 +129,13 @@ impl DataDir {
         Ok(())
     }
 
-    fn without_node(&self, part: &str) -> StorageError {
-        self.incomplete(&format!("it has a non-empty {part} but no {NODE} file"))
+    fn missing_identity_error(&self, part: &str) -> StorageError {
+        self.incomplete_error(&format!("it has a non-empty {part} but no {NODE} file"))
     }
 
     /// The advice does not suggest a backup: an older copy lacks votes and entries that the node
     /// has acknowledged since.
-    fn incomplete(&self, cause: &str) -> StorageError {
+    fn incomplete_error(&self, cause: &str) -> StorageError {
         let advice = "restore the files that were removed, or start from an empty directory with a new node id";
         corrupt(&self.path.display().to_string(), format_args!("{cause}: {advice}"))
     }
@@ -146,8 +149,8 @@ impl DataDir {
     ///
     /// # Errors
     /// The file system returned an error.
-    pub fn disk_figures(&self) -> Result<DiskFigures, StorageError> {
-        DiskFigures::of(self.path())
+    pub fn disk_figures(&self) -> Result<DiskStats, StorageError> {
+        DiskStats::of(self.path())
     }
 
     #[must_use]
@@ -186,12 +189,12 @@ impl DataDir {
         self.replace_identity(&mut identity, bound, || crash_point::reach("data_dir.set_cluster.before_rename"))?;
         crash_point::reach("data_dir.set_cluster.after_rename");
         drop(identity);
-        self.forget_joiner()
+        self.remove_joiner_file()
     }
 
     /// Removes `JOINER` once the node has an id and a cluster. The file must not outlive the other
     /// data: a directory that contains only `JOINER` would look as if it had never been used.
-    fn forget_joiner(&self) -> Result<(), StorageError> {
+    fn remove_joiner_file(&self) -> Result<(), StorageError> {
         if self.identity_lock().cluster_id.is_empty() {
             return Ok(());
         }
@@ -214,23 +217,23 @@ impl DataDir {
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
     pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
-        self.demand_parts()?;
+        self.require_store_files()?;
         let log = RocksLog::open(&self.log_path())?;
         let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
-        check_fit(&log.read_state()?, &ledger.meta())?;
+        check_no_gap(&log.read_state()?, &ledger.meta())?;
         Ok((log, ledger))
     }
 
     /// Checks for the files that RocksDB and the ledger would otherwise silently recreate as empty.
-    fn demand_parts(&self) -> Result<(), StorageError> {
-        let missing = |part: &str| Err(self.incomplete(&format!("{NODE} exists, but there is no {part}")));
+    fn require_store_files(&self) -> Result<(), StorageError> {
+        let missing = |part: &str| Err(self.incomplete_error(&format!("{NODE} exists, but there is no {part}")));
         for part in ["log/CURRENT", "ledger/CURRENT"] {
             if !self.path.join(part).is_file() {
                 return missing(part);
             }
         }
         // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
-        if !names_in(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
+        if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
             return missing("write-ahead log in log/");
         }
         Ok(())
@@ -262,7 +265,7 @@ impl DataDir {
 ///
 /// # Errors
 /// [`StorageError::Unusable`] names both indexes.
-pub fn check_fit(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageError> {
+pub fn check_no_gap(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageError> {
     let Some(purged) = log.purged else { return Ok(()) };
     // A ledger exactly at the purged position lacks nothing.
     if ledger.applied.is_some_and(|applied| applied.index >= purged.index) {
@@ -292,7 +295,7 @@ fn decode_identity(path: &Path, bytes: &[u8]) -> Result<NodeIdentity, StorageErr
     Ok(identity)
 }
 
-fn identity_of(path: &Path, bytes: &[u8], node_id: u64) -> Result<NodeIdentity, StorageError> {
+fn decode_identity_of_node(path: &Path, bytes: &[u8], node_id: u64) -> Result<NodeIdentity, StorageError> {
     let identity = decode_identity(path, bytes)?;
     if identity.node_id != node_id {
         let message = format!("{} belongs to node {}, not to node {node_id}", path.display(), identity.node_id);

@@ -13,16 +13,16 @@ use crate::limits::DEBUG_FILE_BYTES_MAX;
 /// Diagnostics of the log store or the ledger store. A part that could not be read contains the
 /// error message instead.
 #[derive(Debug, Clone)]
-pub struct StoreReport {
+pub struct StoreDiagnostics {
     /// The tail of RocksDB's `LOG` file.
     pub own_log: Vec<u8>,
     /// `rocksdb.stats`: levels, compactions and stalls since the store was opened.
     pub statistics: String,
 }
 
-impl StoreReport {
+impl StoreDiagnostics {
     pub(super) fn of(db: &DB) -> Self {
-        let own_log = end_of_file(&db.path().join("LOG"), DEBUG_FILE_BYTES_MAX);
+        let own_log = read_file_tail(&db.path().join("LOG"), DEBUG_FILE_BYTES_MAX);
         let statistics = db.property_value(properties::STATS);
         Self {
             own_log: own_log.unwrap_or_else(|error| error.to_string().into_bytes()),
@@ -35,7 +35,7 @@ impl StoreReport {
 ///
 /// # Errors
 /// The file cannot be read.
-pub fn end_of_file(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+pub fn read_file_tail(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let bytes_max = u64::try_from(bytes_max).unwrap_or(u64::MAX);
     // Files under `/proc` report a length of 0.
@@ -56,8 +56,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("LOG");
         std::fs::write(&path, "0123456789").unwrap();
-        assert_eq!(end_of_file(&path, 4).unwrap(), b"6789");
-        assert_eq!(end_of_file(&path, 100).unwrap(), b"0123456789");
-        assert!(end_of_file(&directory.path().join("none"), 4).is_err());
+        assert_eq!(read_file_tail(&path, 4).unwrap(), b"6789");
+        assert_eq!(read_file_tail(&path, 100).unwrap(), b"0123456789");
+        assert!(read_file_tail(&directory.path().join("none"), 4).is_err());
     }
 }

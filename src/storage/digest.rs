@@ -20,7 +20,7 @@
 //!   authenticity depends on protecting the disk and the peer connections.
 
 use super::codec::{encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping, encode_totals};
-use super::{AuditName, StateDigest, keys};
+use super::{AuditHash, StateDigest, keys};
 use crate::domain::Change;
 
 /// A record in its stored form.
@@ -78,12 +78,12 @@ impl StateDigest {
     }
 
     /// Replaces the audit head. The genesis hash means no records, and adds nothing to the digest.
-    pub fn replace_audit_head(&mut self, old: AuditName, new: AuditName) {
+    pub fn replace_audit_head(&mut self, old: AuditHash, new: AuditHash) {
         let key = keys::Table::Audit.start();
-        if old != AuditName::GENESIS {
+        if old != AuditHash::GENESIS {
             self.remove(&key, old.as_bytes());
         }
-        if new != AuditName::GENESIS {
+        if new != AuditHash::GENESIS {
             self.add(&key, new.as_bytes());
         }
     }

@@ -48,7 +48,7 @@ pub(super) fn create_dir_durably(dir: &Path) -> Result<(), StorageError> {
 /// Runs `work` on the blocking pool, or inline if there is no runtime. A drop that deletes files
 /// may happen on an async worker, which must not wait for the disk. If the runtime is shutting down
 /// and skips the work, the next start cleans up.
-pub(super) fn off_the_workers(work: impl FnOnce() + Send + 'static) {
+pub(super) fn spawn_blocking_or_run(work: impl FnOnce() + Send + 'static) {
     match tokio::runtime::Handle::try_current() {
         Ok(runtime) => drop(runtime.spawn_blocking(work)),
         Err(_no_runtime) => work(),
@@ -84,7 +84,7 @@ pub(super) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {
 }
 
 /// Returns the sorted names of the entries in `dir`.
-pub(super) fn names_in(dir: &Path) -> Result<Vec<String>, StorageError> {
+pub(super) fn list_dir(dir: &Path) -> Result<Vec<String>, StorageError> {
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).map_err(io("list a directory"))? {
         let entry = entry.map_err(io("list a directory"))?;

@@ -111,7 +111,7 @@ pub fn decode_order(key: &[u8]) -> Result<OrderId, StorageError> {
 
 #[must_use]
 pub fn payment(name: &PaymentName) -> Vec<u8> {
-    named(Table::Payments, name)
+    payment_key_in(Table::Payments, name)
 }
 
 /// Returns the half-open key range of one gateway's payments.
@@ -131,10 +131,10 @@ pub fn decode_payment_id(key: &[u8]) -> Result<PaymentId, StorageError> {
 
 #[must_use]
 pub fn refund(payment: &PaymentName) -> Vec<u8> {
-    named(Table::Refunds, payment)
+    payment_key_in(Table::Refunds, payment)
 }
 
-fn named(table: Table, name: &PaymentName) -> Vec<u8> {
+fn payment_key_in(table: Table, name: &PaymentName) -> Vec<u8> {
     // A gateway's name contains no slash, so distinct names have distinct keys.
     tagged(table, &[name.gateway.as_str().as_bytes(), b"/", name.payment_id.as_str().as_bytes()])
 }

@@ -31,14 +31,14 @@ use std::ops::Range;
 use bytes::Bytes;
 
 pub use apply::{AppliedEntry, apply_entry};
-pub use audit_record::AuditName;
+pub use audit_record::AuditHash;
 pub use cluster::{ClusterCommand, ClusterState};
 pub use data_dir::DataDir;
-pub use diagnostics::{StoreReport, end_of_file};
+pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
-pub use ledger::{Due, LedgerScan, Page, RefundsDue, RocksLedger, RocksView};
+pub use ledger::{DueTotal, LedgerScan, Page, RefundsDue, RocksLedger, RocksView};
 pub use log::RocksLog;
-pub use stats::{DiskFigures, StoreFigures};
+pub use stats::{DiskStats, StoreStats};
 
 use crate::domain::{Command, LedgerTime, LedgerView, Reply};
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
@@ -87,7 +87,7 @@ pub enum LogWrite {
 
 /// Called once, after the write is synced or has failed. After one failure every later write fails
 /// too.
-pub type WriteDone = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
+pub type WriteCallback = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 
 /// The state of a log when it is opened.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -102,7 +102,7 @@ pub struct LogState {
 /// The durable Raft log: a FIFO queue of writes, each acknowledged after its sync.
 pub trait LogStore: Clone + Send + Sync + 'static {
     /// Queues `write` and returns at once.
-    fn write(&self, write: LogWrite, done: WriteDone);
+    fn write(&self, write: LogWrite, done: WriteCallback);
 
     /// Returns the durable state. Call it at start-up, before the first write.
     fn state(&self) -> impl Future<Output = Result<LogState, StorageError>> + Send;
@@ -174,7 +174,7 @@ pub struct LedgerMeta {
     pub membership: Option<AppliedMembership>,
     pub digest: StateDigest,
     /// The hash of the newest audit record.
-    pub audit_head: AuditName,
+    pub audit_head: AuditHash,
     /// Join tokens and allocated node ids.
     pub cluster: ClusterState,
 }

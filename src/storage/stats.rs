@@ -11,7 +11,7 @@ use super::files::{io, rocks};
 
 /// Point-in-time statistics of the log store or the ledger store.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct StoreFigures {
+pub struct StoreStats {
     /// Bytes of all table files, including those that only old readers still pin.
     pub tables_bytes: u64,
     /// Bytes in memtables that are not yet flushed.
@@ -38,7 +38,7 @@ pub struct StoreFigures {
     pub open_snapshots: u64,
 }
 
-impl StoreFigures {
+impl StoreStats {
     pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
         let get = |name: &PropName| {
             let value = db.property_int_value(name).map_err(rocks("read storage statistics"))?;
@@ -66,13 +66,13 @@ impl StoreFigures {
 
 /// The size and free space of the file system that contains a directory.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct DiskFigures {
+pub struct DiskStats {
     pub size_bytes: u64,
     /// The space available to this process, which excludes the blocks reserved for root.
     pub free_bytes: u64,
 }
 
-impl DiskFigures {
+impl DiskStats {
     pub(super) fn of(dir: &Path) -> Result<Self, StorageError> {
         let stat = rustix::fs::statvfs(dir).map_err(io("read the free disk space"))?;
         Ok(Self { size_bytes: stat.f_blocks * stat.f_frsize, free_bytes: stat.f_bavail * stat.f_frsize })

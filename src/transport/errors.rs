@@ -155,7 +155,7 @@ pub struct Failure {
     /// The leader's id and client address, as far as they are known.
     leader: Option<Box<(u64, Option<String>)>>,
     /// Additional metadata.
-    more: Vec<(&'static str, String)>,
+    extra_metadata: Vec<(&'static str, String)>,
     /// Kind and name of the resource that is missing or in conflict.
     resource: Option<(&'static str, String)>,
     /// Suggested delay before retrying a call that was not executed.
@@ -172,7 +172,16 @@ impl Failure {
             _ => None,
         };
         let message = message.into();
-        Self { reason, message, field: None, receipt: None, leader: None, more: Vec::new(), resource: None, retry_delay }
+        Self {
+            reason,
+            message,
+            field: None,
+            receipt: None,
+            leader: None,
+            extra_metadata: Vec::new(),
+            resource: None,
+            retry_delay,
+        }
     }
 
     /// Creates an `INVALID_FIELD` error. `field` is the path on the wire, and `limit` says what is
@@ -232,7 +241,7 @@ impl Failure {
 
     #[must_use]
     pub fn with(mut self, key: &'static str, value: impl std::fmt::Display) -> Self {
-        self.more.push((key, value.to_string()));
+        self.extra_metadata.push((key, value.to_string()));
         self
     }
 
@@ -261,7 +270,7 @@ impl Failure {
             tell("leader_id", id.to_string());
             address.iter().for_each(|address| tell("leader_address", address.clone()));
         }
-        self.more.iter().for_each(|(key, value)| tell(key, value.clone()));
+        self.extra_metadata.iter().for_each(|(key, value)| tell(key, value.clone()));
         metadata
     }
 

@@ -1,7 +1,7 @@
 //! `stampede.v1.IssuanceService`: the API for portals, payment gateways and look-ups.
 //!
 //! A write can be a unary call, a batch or a stream of batches. The three differ only in framing:
-//! all go through [`Edge`].
+//! all go through [`Handler`].
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
 use crate::storage::codec::corrupt;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::{CodeRoom, Edge};
+use crate::transport::handler::{CodeBudget, Handler};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::{Call, CallMetrics};
 use crate::transport::wire::{self, deadline, validate};
@@ -29,7 +29,7 @@ use crate::transport::wire::{self, deadline, validate};
 const SERIES_CHARS: usize = 3;
 
 pub struct Issuance<N> {
-    handler: Edge<N>,
+    handler: Handler<N>,
     calls: Arc<CallMetrics>,
     /// Becomes true when the port closes. Streams then end after the batches in flight.
     stop: watch::Receiver<bool>,
@@ -37,7 +37,7 @@ pub struct Issuance<N> {
 
 impl<N: LedgerNode> Issuance<N> {
     #[must_use]
-    pub fn new(handler: Edge<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
+    pub fn new(handler: Handler<N>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
         Self { handler, calls, stop }
     }
 }
@@ -45,7 +45,7 @@ impl<N: LedgerNode> Issuance<N> {
 impl<N: LedgerNode> Issuance<N> {
     /// Looks up a code that this node's key verifies. If the series was opened with a different
     /// key, the code is not a valid code of that series.
-    async fn status_of(
+    async fn serial_status(
         &self,
         series: SeriesCode,
         number: StampNumber,
@@ -66,7 +66,7 @@ impl<N: LedgerNode> Issuance<N> {
         };
         let (mark, (series, order, stamping)) = self.handler.read(consistency, within, look_up).await?;
         if let Some(series) = series {
-            self.handler.learn(&series)?;
+            self.handler.cache_key_check(&series)?;
         }
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
         let Some(order) = order else {
@@ -90,7 +90,7 @@ impl<N: LedgerNode> Issuance<N> {
 }
 
 /// Error for a reply that belongs to another kind of command, which is a bug.
-fn misanswered() -> Status {
+fn unexpected_reply() -> Status {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
 }
 
@@ -100,11 +100,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .place_order
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::place_order(request.get_ref()).map_err(Failure::from)?;
                 match self.handler.submit_one(command, within).await {
                     Ok(CommandResponse::PlaceOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(misanswered()),
+                    Ok(_) => Err(unexpected_reply()),
                     Err(failure) => {
                         if failure.reason == Reason::StockExhausted {
                             self.calls.stock_exhausted.add(1);
@@ -123,11 +123,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .record_payment
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::record_payment(request.get_ref()).map_err(Failure::from)?;
                 match self.handler.submit_one(command, within).await {
                     Ok(CommandResponse::RecordPayment(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(misanswered()),
+                    Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("payment", &request.get_ref().payment_id).status()),
                 }
             })
@@ -141,11 +141,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .cancel_order
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::cancel_order(request.get_ref()).map_err(Failure::from)?;
                 match self.handler.submit_one(command, within).await {
                     Ok(CommandResponse::CancelOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(misanswered()),
+                    Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
             })
@@ -156,11 +156,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .void_order
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::void_order(request.get_ref()).map_err(Failure::from)?;
                 match self.handler.submit_one(command, within).await {
                     Ok(CommandResponse::VoidOrder(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(misanswered()),
+                    Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
             })
@@ -174,11 +174,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .stamp_document
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::stamp_document(request.get_ref()).map_err(Failure::from)?;
                 match self.handler.submit_one(command, within).await {
                     Ok(CommandResponse::StampDocument(response)) => Ok(Response::new(response)),
-                    Ok(_) => Err(misanswered()),
+                    Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
                 }
             })
@@ -189,7 +189,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .get_order
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let until = Instant::now() + within;
                 let request = request.get_ref();
                 let id = validate::order_id(&request.order_id).map_err(Failure::from)?;
@@ -203,7 +203,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                         .status());
                 };
                 let codes = match order.serials() {
-                    Some(range) => self.handler.printed(&range, until, &mut CodeRoom::of_an_answer()).await?.codes,
+                    Some(range) => self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response()).await?.codes,
                     None => Vec::new(),
                 };
                 Ok(Response::new(v1::GetOrderResponse { mark: Some(mark), order: Some(wire::order(&order, codes)) }))
@@ -215,7 +215,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .get_payment
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let request = request.get_ref();
                 let name = validate::payment_name(&request.gateway, &request.payment_id).map_err(Failure::from)?;
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
@@ -242,14 +242,14 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .verify_serial
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let until = Instant::now() + within;
                 let request = request.get_ref();
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
-                let document = validate::asked_document(&request.document_sha256).map_err(Failure::from)?;
+                let document = validate::optional_document(&request.document_sha256).map_err(Failure::from)?;
                 let verified = serial_code::verify(self.handler.key(), &request.code);
                 let response = match verified {
-                    Ok((series, number)) => self.status_of(series, number, document, consistency, within).await?,
+                    Ok((series, number)) => self.serial_status(series, number, document, consistency, within).await?,
                     Err(forged) => {
                         if let (Forged::NotOurs, Some(Ok(series))) =
                             (forged, request.code.get(..SERIES_CHARS).map(SeriesCode::new))
@@ -271,7 +271,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         self.calls
             .submit_batch
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
                 Ok(Response::new(self.handler.submit_batch(batch, None, within).await))
@@ -286,25 +286,25 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         request: Request<Streaming<v1::SubmitBatchRequest>>,
     ) -> Result<Response<Self::SubmitStreamStream>, Status> {
         let call = self.calls.submit_stream.start();
-        let ends = deadline::asked(request.metadata()).map(|asked| Instant::now() + asked);
-        let batches = batches_until_the_end(request.into_inner(), self.stop.clone());
+        let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
+        let batches = admitted_batches(request.into_inner(), self.stop.clone());
         let (handler, order) = (self.handler.clone(), StreamOrder::default());
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.
         let responses = batches
-            .map(move |batch| answer_batch(handler.clone(), order.clone(), batch, ends))
+            .map(move |batch| handle_batch(handler.clone(), order.clone(), batch, ends))
             .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
-        Ok(Response::new(ended_by_the_first_error(responses.boxed(), call)))
+        Ok(Response::new(defer_error(responses.boxed(), call)))
     }
 }
 
 /// An admitted batch, with its share of the stream's in-flight limit, held until it is answered.
-type TakenIn = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
+type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
 
-async fn answer_batch<N: LedgerNode>(
-    handler: Edge<N>,
+async fn handle_batch<N: LedgerNode>(
+    handler: Handler<N>,
     order: StreamOrder,
-    batch: Result<TakenIn, Status>,
+    batch: Result<AdmittedBatch, Status>,
     ends: Option<Instant>,
 ) -> Result<v1::SubmitBatchResponse, Status> {
     let (batch, _share) = batch?;
@@ -315,10 +315,10 @@ async fn answer_batch<N: LedgerNode>(
 /// Yields a stream's batches until one is rejected as a whole, the port closes or the client
 /// finishes. Each batch waits until its commands fit the in-flight limit, and later batches wait at
 /// the client.
-fn batches_until_the_end(
+fn admitted_batches(
     incoming: Streaming<v1::SubmitBatchRequest>,
     stop: watch::Receiver<bool>,
-) -> impl futures_util::Stream<Item = Result<TakenIn, Status>> + Send {
+) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
     let in_flight = Arc::new(Semaphore::new(limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
     let batches = stream::unfold(Some((incoming, stop)), |state| async move {
         let (mut incoming, mut stop) = state?;
@@ -352,7 +352,7 @@ fn batches_until_the_end(
 }
 
 /// Defers the error that ends the stream until the batches in flight have been answered.
-fn ended_by_the_first_error(
+fn defer_error(
     responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
     call: Call,
 ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {

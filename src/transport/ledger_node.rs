@@ -6,7 +6,7 @@
 use std::future::Future;
 use std::time::Duration;
 
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError, Submitted, TokioRuntime,
 };
@@ -41,7 +41,7 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
     /// Counts a call that was shed before it was submitted.
-    fn shed(&self, _class: Class) {}
+    fn shed(&self, _class: PriorityClass) {}
 
     /// See [`Node::refuses_new_orders`].
     fn refuses_new_orders(&self) -> bool {
@@ -82,7 +82,7 @@ where
         Self::read(self, consistency, within).await
     }
 
-    fn shed(&self, class: Class) {
+    fn shed(&self, class: PriorityClass) {
         self.metrics().shed.of(class).add(1);
     }
 

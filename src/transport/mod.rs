@@ -35,7 +35,7 @@ pub mod peers;
 pub mod server;
 pub mod wire;
 
-pub use handler::{Edge, OnStorageError};
+pub use handler::{Handler, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
 pub use metrics::CallMetrics;
 pub use peers::{ClusterIdentity, GrpcPeers};

@@ -24,7 +24,7 @@ use crate::proto::raft::{
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
 use crate::storage::data_dir::NodeIdentity;
-use crate::transport::admin::members::{self, Presented};
+use crate::transport::admin::members::{self, JoinIds};
 use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{self, OnStorageError};
@@ -54,13 +54,13 @@ impl Peers {
         Self { node, identity, calls, on_storage_error, stop }
     }
 
-    fn admit_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
+    fn check_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
         self.identity.admit(metadata, &self.node.ledger().meta())
     }
 
     async fn admit_joiner(&self, request: AdmitRequest, within: Duration) -> Result<AdmitResponse, Failure> {
         let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
-        let Presented { token, joiner } = members::presented(&request, &cluster_id)?;
+        let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
         let AdmitRequest { secret, peer_address, client_address, .. } = request;
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
         let result = match self.node.admit(token, &secret, joiner, addresses, within).await {
@@ -78,7 +78,7 @@ impl Peers {
 }
 
 /// Error for a failed snapshot transfer. This node is healthy, and none of its state was replaced.
-fn broken(message: impl Into<String>) -> Status {
+fn transfer_failed(message: impl Into<String>) -> Status {
     Failure::new(Reason::PeerRefused, message).status()
 }
 
@@ -88,7 +88,7 @@ impl PeerService for Peers {
 
     async fn append(&self, request: Request<Streaming<AppendRequest>>) -> Result<Response<Self::AppendStream>, Status> {
         let call = self.calls.append.start();
-        self.admit_member(request.metadata())?;
+        self.check_member(request.metadata())?;
         let incoming = request.into_inner();
         let stopped = stopped(self.stop.clone());
         // A broken request ends the stream, because skipping it would lose its entries.
@@ -115,7 +115,7 @@ impl PeerService for Peers {
         self.calls
             .identify
             .count(async {
-                let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.tell(request.metadata())?;
+                let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.identify(request.metadata())?;
                 let status = self.node.status();
                 // A term above 0 counts too: a vote is granted only after some member has started
                 // the log.
@@ -137,7 +137,7 @@ impl PeerService for Peers {
     }
 
     async fn admit(&self, request: Request<AdmitRequest>) -> Result<Response<AdmitResponse>, Status> {
-        let within = deadline::within(request.metadata());
+        let within = deadline::budget(request.metadata());
         let admitted = async { Ok(Response::new(self.admit_joiner(request.into_inner(), within).await?)) };
         self.calls.admit.count(admitted).await
     }
@@ -146,7 +146,7 @@ impl PeerService for Peers {
         self.calls
             .vote
             .count(async {
-                self.admit_member(request.metadata())?;
+                self.check_member(request.metadata())?;
                 Ok(Response::new(self.node.on_vote(request.into_inner()).await.map_err(Failure::from)?))
             })
             .await
@@ -156,7 +156,7 @@ impl PeerService for Peers {
         self.calls
             .pre_vote
             .count(async {
-                self.admit_member(request.metadata())?;
+                self.check_member(request.metadata())?;
                 Ok(Response::new(self.node.on_pre_vote(request.into_inner()).await.map_err(Failure::from)?))
             })
             .await
@@ -169,29 +169,29 @@ impl PeerService for Peers {
         self.calls
             .install_snapshot
             .count(async {
-                self.admit_member(request.metadata())?;
+                self.check_member(request.metadata())?;
                 let mut parts = request.into_inner();
                 let Some(Part::Header(header)) = parts.message().await?.and_then(|first| first.part) else {
-                    return Err(broken("a snapshot must start with its header"));
+                    return Err(transfer_failed("a snapshot must start with its header"));
                 };
-                let manifest = header.manifest.ok_or_else(|| broken("the snapshot has no manifest"))?;
+                let manifest = header.manifest.ok_or_else(|| transfer_failed("the snapshot has no manifest"))?;
                 let receiver = self.node.ledger().receive_snapshot(manifest);
-                let mut receiver = receiver.map_err(|error| broken(error.to_string()))?;
+                let mut receiver = receiver.map_err(|error| transfer_failed(error.to_string()))?;
                 let mut stopped = pin!(stopped(self.stop.clone()));
                 loop {
                     let part = tokio::select! {
                         part = parts.message() => part?,
                         // A snapshot may be gigabytes. The leader resends it after this node
                         // restarts.
-                        () = &mut stopped => return Err(broken("the node is stopping")),
+                        () = &mut stopped => return Err(transfer_failed("the node is stopping")),
                     };
                     let Some(part) = part else { break };
                     let Some(Part::Chunk(chunk)) = part.part else {
-                        return Err(broken("only chunks may follow the snapshot header"));
+                        return Err(transfer_failed("only chunks may follow the snapshot header"));
                     };
-                    receiver.write(chunk).await.map_err(|error| broken(error.to_string()))?;
+                    receiver.write(chunk).await.map_err(|error| transfer_failed(error.to_string()))?;
                 }
-                let snapshot = receiver.finish().await.map_err(|error| broken(error.to_string()))?;
+                let snapshot = receiver.finish().await.map_err(|error| transfer_failed(error.to_string()))?;
                 let meta = snapshot.meta().clone();
                 let installed = self.node.on_install_snapshot(header.vote, &meta, snapshot).await;
                 Ok(Response::new(installed.map_err(Failure::from)?))
@@ -206,7 +206,7 @@ impl PeerService for Peers {
         self.calls
             .peer_transfer_leader
             .count(async {
-                self.admit_member(request.metadata())?;
+                self.check_member(request.metadata())?;
                 Ok(Response::new(self.node.on_transfer_leader(request.into_inner()).await.map_err(Failure::from)?))
             })
             .await
@@ -216,8 +216,8 @@ impl PeerService for Peers {
         self.calls
             .propose
             .count(async {
-                self.admit_member(request.metadata())?;
-                let within = deadline::within(request.metadata());
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
                 Ok(Response::new(self.node.on_propose(request.into_inner(), within).await.map_err(Failure::from)?))
             })
             .await
@@ -227,8 +227,8 @@ impl PeerService for Peers {
         self.calls
             .read_index
             .count(async {
-                self.admit_member(request.metadata())?;
-                let within = deadline::within(request.metadata());
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
                 Ok(Response::new(self.node.on_read_index(request.into_inner(), within).await.map_err(Failure::from)?))
             })
             .await
@@ -237,8 +237,8 @@ impl PeerService for Peers {
         self.calls
             .digest
             .count(async {
-                self.admit_member(request.metadata())?;
-                let within = deadline::within(request.metadata());
+                self.check_member(request.metadata())?;
+                let within = deadline::budget(request.metadata());
                 Ok(Response::new(self.node.on_digest(request.into_inner(), within).await.map_err(Failure::from)?))
             })
             .await

@@ -26,12 +26,12 @@ use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
 use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
 use crate::transport::admin::Admin;
-use crate::transport::admin::support::LooksInside;
-use crate::transport::admission::load_shed::{self, Door, Gate};
+use crate::transport::admin::support::Diagnostics;
+use crate::transport::admission::load_shed::{self, LoadShed, NodeCallbacks};
 use crate::transport::connection::http2;
-use crate::transport::connection::listener::{all_connections, connections};
+use crate::transport::connection::listener::{connections, unlimited_connections};
 use crate::transport::connection::shutdown::stopped;
-use crate::transport::handler::{Edge, OnStorageError};
+use crate::transport::handler::{Handler, OnStorageError};
 use crate::transport::issuance::Issuance;
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 use crate::transport::metrics::CallMetrics;
@@ -83,17 +83,17 @@ fn public_settings() -> Server {
 /// The descriptors cannot be read.
 pub async fn serve_client<N: LedgerNode>(
     listener: TcpListener,
-    handler: Edge<N>,
+    handler: Handler<N>,
     calls: Arc<CallMetrics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
-    let (limiter, callbacks) = (handler.limiter().clone(), Door::of(handler.node().clone()));
+    let (limiter, callbacks) = (handler.limiter().clone(), NodeCallbacks::new(handler.node().clone()));
     let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), signals.stop.clone()))
         .max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let metrics = calls.clone();
     let incoming = connections(listener, limits::CLIENT_CONNECTIONS_MAX, move || metrics.client_connections_turned_away.add(1));
-    let shedder = Gate::new(service, limiter, calls, callbacks);
+    let shedder = LoadShed::new(service, limiter, calls, callbacks);
     let (health, others) = health_and_reflection(proto::CLIENT_DESCRIPTORS)?;
     let others = others.prepare();
     let respond = move |request: Request<Incoming>| {
@@ -102,7 +102,7 @@ pub async fn serve_client<N: LedgerNode>(
         }
         Ok(others.clone().call(request).boxed())
     };
-    reporting(health, ISSUANCE, &signals, http2::serve(incoming, respond, stopped(signals.stop.clone()))).await;
+    with_health_reporting(health, ISSUANCE, &signals, http2::serve(incoming, respond, stopped(signals.stop.clone()))).await;
     Ok(())
 }
 
@@ -113,7 +113,7 @@ pub async fn serve_client<N: LedgerNode>(
 pub async fn serve_admin(
     listener: TcpListener,
     admin: Admin,
-    node: Arc<dyn LooksInside>,
+    node: Arc<dyn Diagnostics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
     let support = SupportServiceServer::new(admin.support(node)).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
@@ -124,7 +124,7 @@ pub async fn serve_admin(
     #[cfg(feature = "drill-controls")]
     let routes = routes.add_service(super::admin::drill::service());
     let served = serve(listener, public_settings().add_routes(routes), signals.stop.clone());
-    reporting(health, ADMIN, &signals, served).await
+    with_health_reporting(health, ADMIN, &signals, served).await
 }
 
 /// Serves the peer port. It has no health or reflection, because only peers should use it.
@@ -160,12 +160,12 @@ fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, 
 }
 
 async fn serve(listener: TcpListener, router: Router, stop: watch::Receiver<bool>) -> Result<(), ServeError> {
-    Ok(router.serve_with_incoming_shutdown(all_connections(listener), stopped(stop)).await?)
+    Ok(router.serve_with_incoming_shutdown(unlimited_connections(listener), stopped(stop)).await?)
 }
 
 /// Runs `served` and reports the health of `service` until the stop signal. The status is then
 /// cleared, because a health watcher would otherwise keep the port open.
-async fn reporting<T>(
+async fn with_health_reporting<T>(
     mut health: HealthReporter,
     service: &'static str,
     signals: &Signals,

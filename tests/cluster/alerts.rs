@@ -68,7 +68,7 @@ impl Prometheus {
         let folder = tempfile::tempdir().unwrap();
         let ours = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config/monitoring");
         for file in ["rules.yml", "alerts.yml"] {
-            fs::write(folder.path().join(file), impatient(&fs::read_to_string(ours.join(file)).unwrap())).unwrap();
+            fs::write(folder.path().join(file), with_short_durations(&fs::read_to_string(ours.join(file)).unwrap())).unwrap();
         }
         let config = format!(
             "global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}}\n\
@@ -86,7 +86,7 @@ impl Prometheus {
     }
 
     /// Returns the `data` of an API response, or `None` while Prometheus does not respond.
-    fn ask(&self, path: &str) -> Option<Value> {
+    fn api(&self, path: &str) -> Option<Value> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
         // HTTP/1.0, so that the response is not chunked.
         write!(stream, "GET /api/v1/{path} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
@@ -98,7 +98,7 @@ impl Prometheus {
 
     /// Name and state, `pending` or `firing`, of those that are watched and the watchdog.
     fn alerts(&self) -> BTreeSet<(String, String)> {
-        let data = self.ask("alerts").unwrap_or_default();
+        let data = self.api("alerts").unwrap_or_default();
         let of = |alert: &Value| {
             (alert["labels"]["alertname"].as_str().unwrap().to_owned(), alert["state"].as_str().unwrap().to_owned())
         };
@@ -119,7 +119,7 @@ impl Prometheus {
 
     /// Returns the value of a label on each instance of an alert.
     pub(crate) fn labels(&self, alert: &str, label: &str) -> Vec<String> {
-        let data = self.ask("alerts").unwrap_or_default();
+        let data = self.api("alerts").unwrap_or_default();
         let found = data["alerts"].as_array().into_iter().flatten().filter(|found| found["labels"]["alertname"] == alert);
         found.map(|found| found["labels"][label].as_str().unwrap().to_owned()).collect()
     }
@@ -130,14 +130,14 @@ impl Prometheus {
 
     /// Values of a query that needs no escapes.
     fn values(&self, query: &str) -> Vec<String> {
-        let data = self.ask(&format!("query?query={query}")).unwrap_or_default();
+        let data = self.api(&format!("query?query={query}")).unwrap_or_default();
         let value = |series: &Value| series["value"][1].as_str().unwrap().to_owned();
         data["result"].as_array().into_iter().flatten().map(value).collect()
     }
 }
 
 /// Returns the rules with every `for:` shortened.
-fn impatient(rules: &str) -> String {
+fn with_short_durations(rules: &str) -> String {
     let line = |line: &str| {
         let is_for = line.trim_start().starts_with("for: ");
         if is_for { format!("{}for: {FOR}\n", &line[..line.len() - line.trim_start().len()]) } else { format!("{line}\n") }

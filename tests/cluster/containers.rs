@@ -18,13 +18,13 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
 }
 
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
 }
 
 fn run(command: &mut Command) -> String {
     let output = command.output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", said(&output));
+    assert!(output.status.success(), "{command:?}: {}", combined_output(&output));
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
@@ -58,7 +58,7 @@ struct Containers {
 impl Drop for Containers {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", said(&self.compose(&["logs", "--tail", "50"]).output().unwrap()));
+            eprintln!("{}", combined_output(&self.compose(&["logs", "--tail", "50"]).output().unwrap()));
         }
         let _ = self.compose(&["down", "--volumes", "--timeout", "1"]).output();
         let _ = Command::new("docker").args(["rmi", &self.image("stampede"), &self.image("prometheus")]).output();
@@ -147,13 +147,13 @@ fn container_cluster_survives_kill_and_partition() {
     };
     let all = Containers::start(compose);
     let made = all.stampede("node-1", &["init", "--wait", "--name", "rush", "--timeout", "90s"]);
-    assert!(made.status.success(), "{}", said(&made));
+    assert!(made.status.success(), "{}", combined_output(&made));
     all.until_health("node-1", 0);
     let opened = all.stampede("node-1", &["series", "open", "CPN", "--capacity", "1000"]);
-    assert!(opened.status.success(), "{}", said(&opened));
+    assert!(opened.status.success(), "{}", combined_output(&opened));
     let buy = |service: &str| {
         let placed = all.stampede(service, &["order", "place", "--series", "CPN", "--quantity", "1"]);
-        assert!(placed.status.success(), "at {service}: {}", said(&placed));
+        assert!(placed.status.success(), "at {service}: {}", combined_output(&placed));
     };
     buy("node-2");
 

@@ -19,7 +19,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 /// Timeout for a condition, long enough for a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_MIN: Duration = Duration::from_millis(20);
 const POLL_MAX: Duration = Duration::from_millis(250);
 
@@ -64,7 +64,7 @@ impl Drop for Cluster {
 pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !condition() {
-        assert!(begun.elapsed() < PATIENCE, "not within {PATIENCE:?}: {what}");
+        assert!(begun.elapsed() < WAIT_TIMEOUT, "not within {WAIT_TIMEOUT:?}: {what}");
         // Most conditions start a process, so a long wait polls less often.
         std::thread::sleep((begun.elapsed() / 10).clamp(POLL_MIN, POLL_MAX));
     }
@@ -222,7 +222,7 @@ impl Cluster {
     }
 
     /// From now on the process aborts when it reaches this point.
-    pub(crate) fn arm(&self, node: u64, point: &str) {
+    pub(crate) fn arm_crash_point(&self, node: u64, point: &str) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let address = format!("http://{}", self.admin_address(node));
         runtime.block_on(async {
@@ -236,7 +236,7 @@ impl Cluster {
     }
 
     /// Starts an operator command in the background.
-    pub(crate) fn begin(&self, args: &[&str]) -> Begun {
+    pub(crate) fn spawn_command(&self, args: &[&str]) -> BackgroundCommand {
         let stderr_path = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
         let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
             .args(args)
@@ -247,7 +247,7 @@ impl Cluster {
             .stderr(fs::File::create(&stderr_path).unwrap())
             .spawn()
             .unwrap();
-        Begun { child, stderr_path }
+        BackgroundCommand { child, stderr_path }
     }
 
     fn ports(&self, node: u64) -> Ports {
@@ -340,7 +340,7 @@ impl Cluster {
     }
 
     /// As after a disk was replaced by a new one.
-    pub(crate) fn empty_disk(&self, node: u64) {
+    pub(crate) fn wipe_disk(&self, node: u64) {
         fs::remove_dir_all(self.data_dir(node)).unwrap();
     }
 
@@ -440,12 +440,12 @@ impl Cluster {
     }
 
     /// Returns an integer metric of the node.
-    pub(crate) fn figure(&self, node: u64, name: &str) -> Option<u64> {
-        self.measure(node, name)
+    pub(crate) fn metric(&self, node: u64, name: &str) -> Option<u64> {
+        self.metric_as(node, name)
     }
 
     /// Returns a metric of any numeric type. `name` may include labels.
-    pub(crate) fn measure<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
+    pub(crate) fn metric_as<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
         let (_, page) = self.http(node, "/metrics")?;
         let line = page.lines().find(|line| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(' ')))?;
         line.rsplit(' ').next()?.parse().ok()
@@ -465,7 +465,7 @@ impl Cluster {
     /// Code and body of a GET on the metrics port.
     pub(crate) fn http(&self, node: u64, path: &str) -> Option<(u16, String)> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.ports(node).metrics)).ok()?;
-        stream.set_read_timeout(Some(PATIENCE)).ok()?;
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).ok()?;
         write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
@@ -475,27 +475,27 @@ impl Cluster {
 }
 
 /// A command running in the background. It is killed on drop.
-pub(crate) struct Begun {
+pub(crate) struct BackgroundCommand {
     child: Child,
     stderr_path: PathBuf,
 }
 
-impl Begun {
+impl BackgroundCommand {
     /// Returns its standard error so far.
-    pub(crate) fn told(&self) -> String {
+    pub(crate) fn stderr(&self) -> String {
         fs::read_to_string(&self.stderr_path).unwrap_or_default()
     }
 
-    pub(crate) fn until_told(&self, what: &str) -> String {
-        until(&format!("{what:?} is printed, after {}", self.told()), || self.told().contains(what));
-        self.told()
+    pub(crate) fn until_printed(&self, what: &str) -> String {
+        until(&format!("{what:?} is printed, after {}", self.stderr()), || self.stderr().contains(what));
+        self.stderr()
     }
 
     /// The token that it prints for the node that it waits for.
     pub(crate) fn token(&self) -> String {
         let mut token = None;
         until("a token is printed", || {
-            let told = self.told();
+            let told = self.stderr();
             let printed = told.rsplit_once("--join ").and_then(|(_, rest)| rest.split_once('\n'));
             token = printed.map(|(token, _)| token.to_owned());
             token.is_some()
@@ -505,15 +505,15 @@ impl Begun {
 
     pub(crate) fn wait(mut self) -> (Option<i32>, String) {
         let mut code = None;
-        until(&format!("the command ends, after {}", self.told()), || {
+        until(&format!("the command ends, after {}", self.stderr()), || {
             code = self.child.try_wait().unwrap();
             code.is_some()
         });
-        (code.and_then(|status| status.code()), self.told())
+        (code.and_then(|status| status.code()), self.stderr())
     }
 }
 
-impl Drop for Begun {
+impl Drop for BackgroundCommand {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -102,7 +102,7 @@ impl Load {
             assert!(ended.is_ok(), "{ended:?}");
         }
         until("the nodes have applied the same", || cluster.same_digest());
-        let placed = cluster.figure(1, "stampede_orders{state=\"awaiting_payment\"}");
+        let placed = cluster.metric(1, "stampede_orders{state=\"awaiting_payment\"}");
         assert_eq!(placed, Some(self.sales.acknowledged.load(Relaxed)), "what was not acknowledged did nothing");
     }
 }
@@ -147,7 +147,7 @@ fn drained_leader_transfers_leadership_and_fails_no_request() {
     let second = cluster.stampede(&["drain", &successor.to_string()]);
     assert_eq!(second.status.code(), Some(5), "{second:?}");
     assert!(String::from_utf8_lossy(&second.stderr).contains("the quorum is 2"), "{second:?}");
-    assert_eq!(cluster.figure(successor, "stampede_draining"), Some(0));
+    assert_eq!(cluster.metric(successor, "stampede_draining"), Some(0));
     assert_eq!(cluster.stampede(&["drain", "9"]).status.code(), Some(7));
 
     cluster.json(None, &["undrain", &leader.to_string()]);

@@ -88,7 +88,7 @@ fn node_joins_is_promoted_and_removed_under_load() {
     assert!(cluster.log(fourth).contains("node 4 was removed from cluster"), "{}", cluster.log(fourth));
     assert!(cluster.log(fourth).contains("stampede member add"));
     // Nor can it come back as another by the token that it had.
-    cluster.empty_disk(fourth);
+    cluster.wipe_disk(fourth);
     cluster.start_joining(fourth, &token);
     assert_eq!(cluster.wait(fourth).code(), Some(5), "{}", cluster.log(fourth));
     // With one of its own it is a new node: its old id is spent.
@@ -164,18 +164,18 @@ fn interrupted_replacement_resumes_at_every_step() {
         until("a leader", || cluster.leader().is_some());
     };
     // Step 1: it has made a token, and waits for the node.
-    let begun = cluster.begin(&replace);
-    begun.until_told("step 1 of 3");
+    let begun = cluster.spawn_command(&replace);
+    begun.until_printed("step 1 of 3");
     restart_leader(&mut cluster);
-    assert!(begun.told().contains("step 1 of 3"), "{}", begun.told());
+    assert!(begun.stderr().contains("step 1 of 3"), "{}", begun.stderr());
     drop(begun);
     assert_eq!(cluster.members().len(), 3);
 
     // Step 2: the node is a member, and dies as soon as it has kept its id.
-    let begun = cluster.begin(&replace);
+    let begun = cluster.spawn_command(&replace);
     let token = begun.token();
     cluster.start_joining_until(fourth, &token, "data_dir.create.after_identity");
-    begun.until_told("step 2 of 3");
+    begun.until_printed("step 2 of 3");
     assert_eq!(cluster.wait(fourth).code(), None, "{}", cluster.log(fourth));
     drop(begun);
     restart_leader(&mut cluster);
@@ -189,16 +189,16 @@ fn interrupted_replacement_resumes_at_every_step() {
         assert!(cluster.stampede(&["leader", "transfer", "--to", "1"]).status.success());
     }
     let leader = cluster.until_leader();
-    cluster.arm(leader, "ledger.apply.joint");
+    cluster.arm_crash_point(leader, "ledger.apply.joint");
     cluster.start_joining(fourth, &token);
-    let begun = cluster.begin(&replace);
-    begun.until_told("step 3 of 3");
+    let begun = cluster.spawn_command(&replace);
+    begun.until_printed("step 3 of 3");
     assert_eq!(cluster.wait(leader).code(), None, "{}", cluster.log(leader));
     drop(begun);
     cluster.start(leader);
     cluster.until_started(leader);
     until("a leader", || cluster.leader().is_some());
-    let (code, told) = cluster.begin(&replace).wait();
+    let (code, told) = cluster.spawn_command(&replace).wait();
     assert_eq!(code, Some(0), "{told}");
     assert_eq!(cluster.voters(), [1, 2, 4]);
     assert_eq!(cluster.wait(old).code(), Some(24), "{}", cluster.log(old));

@@ -7,7 +7,7 @@ use stampede::proto::v1::PlaceOrderRequest;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use tonic::transport::Channel;
 
-use crate::harness::{Cluster, PATIENCE, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 /// The smallest value that the configuration allows.
 const SNAPSHOT_AFTER: u64 = 100;
@@ -35,7 +35,7 @@ pub(crate) async fn place_order(client: &mut Client<Channel>) {
     let order = PlaceOrderRequest { order_id, account_id: "load".into(), series_code: "CPN".into(), quantity: 1 };
     let begun = Instant::now();
     while let Err(status) = client.place_order(order.clone()).await {
-        assert!(begun.elapsed() < PATIENCE, "no order is taken any more: {status}");
+        assert!(begun.elapsed() < WAIT_TIMEOUT, "no order is taken any more: {status}");
     }
 }
 
@@ -48,12 +48,12 @@ fn follower_behind_purged_log_rejoins_by_snapshot() {
     let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
     let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
-    until("one may fail", || cluster.figure(leader, TOLERANCE) == Some(1));
+    until("one may fail", || cluster.metric(leader, TOLERANCE) == Some(1));
     cluster.kill(follower);
-    until("no other may fail", || cluster.figure(leader, TOLERANCE) == Some(0));
+    until("no other may fail", || cluster.metric(leader, TOLERANCE) == Some(0));
     place_orders(cluster.client_address(leader), ORDERS);
     until("the leader has purged its log past the follower's", || {
-        cluster.figure(leader, PURGED).is_some_and(|purged| purged >= SNAPSHOT_AFTER)
+        cluster.metric(leader, PURGED).is_some_and(|purged| purged >= SNAPSHOT_AFTER)
     });
 
     cluster.start(follower);
@@ -76,7 +76,7 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
     until("the leader has purged its log behind its last snapshot", || {
         found = cluster.leader().filter(|leader| {
             let [applied, snapshot, purged] = ["stampede_raft_applied_index", "stampede_raft_snapshot_index", PURGED]
-                .map(|name| cluster.figure(*leader, name).unwrap_or(0));
+                .map(|name| cluster.metric(*leader, name).unwrap_or(0));
             purged >= SNAPSHOT_AFTER && purged == snapshot && applied < snapshot + SNAPSHOT_AFTER
         });
         found.is_some()
@@ -94,7 +94,7 @@ fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
         let other = cluster.nodes().into_iter().find(|node| *node != follower).unwrap();
         place_orders(cluster.client_address(other), ORDERS);
         let leader = leader_behind_a_snapshot(&cluster);
-        let term = cluster.figure(leader, TERM);
+        let term = cluster.metric(leader, TERM);
         // The ledger keeps its own links to the same files.
         for snapshot in std::fs::read_dir(cluster.data_dir(leader).join("snapshots")).unwrap() {
             for file in std::fs::read_dir(snapshot.unwrap().path()).unwrap() {
@@ -110,7 +110,7 @@ fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
             break leader;
         }
         // On a busy machine another node may have become leader and sent its own snapshot.
-        assert_ne!(cluster.figure(leader, TERM), term, "it sent what it cannot read");
+        assert_ne!(cluster.metric(leader, TERM), term, "it sent what it cannot read");
     };
     assert_eq!(cluster.wait(ended).code(), Some(21), "{}", cluster.log(ended));
     let placed = || cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success();
@@ -123,7 +123,7 @@ fn wiped_member_is_refused_and_cluster_continues() {
     let leader = cluster.until_leader();
     let emptied = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     cluster.kill(emptied);
-    cluster.empty_disk(emptied);
+    cluster.wipe_disk(emptied);
     cluster.start(emptied);
     until("it says why nobody hears it", || {
         let told = format!("this node {emptied} belongs to no cluster: its disk was emptied");

@@ -6,7 +6,7 @@ use stampede::proto::v1::command_result::Result as Answer;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede::proto::v1::{Command, PlaceOrderRequest, SubmitBatchRequest};
 
-use crate::harness::{Cluster, PATIENCE, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 #[test]
 fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
@@ -178,7 +178,8 @@ async fn sell_until_it_fails(address: String) -> String {
 #[test]
 fn init_waits_for_members_to_start() {
     let mut cluster = Cluster::new(3);
-    let waiting = cluster.begin(&["init", "--wait", "--name", "test", "--timeout", &format!("{}s", PATIENCE.as_secs())]);
+    let waiting =
+        cluster.spawn_command(&["init", "--wait", "--name", "test", "--timeout", &format!("{}s", WAIT_TIMEOUT.as_secs())]);
     for node in cluster.nodes() {
         cluster.start(node);
         cluster.until_started(node);

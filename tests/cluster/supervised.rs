@@ -2,14 +2,14 @@
 
 use std::os::unix::net::UnixDatagram;
 
-use crate::harness::{Cluster, PATIENCE};
+use crate::harness::{Cluster, WAIT_TIMEOUT};
 
 #[test]
 fn systemd_is_notified_of_ready_and_stopping() {
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("notify");
     let systemd = UnixDatagram::bind(&socket).unwrap();
-    systemd.set_read_timeout(Some(PATIENCE)).unwrap();
+    systemd.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let told = || {
         let mut state = [0; 64];
         let length = systemd.recv(&mut state).unwrap();

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha512};
 
-use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 
 /// Posts an invoice callback to one node. Returns the command's exit code, the response and the
 /// standard error.
@@ -33,7 +33,7 @@ fn assert_told_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
         body.len()
     );
     let mut stream = TcpStream::connect(cluster.webhook_address(node)).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     stream.write_all((head + &body).as_bytes()).unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();

@@ -101,7 +101,7 @@ fn snapshot_and_purge(cluster: &Cluster) {
             let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(node))).await.unwrap();
             admin.trigger_snapshot(TriggerSnapshotRequest {}).await.unwrap();
         });
-        until("the log is purged", || cluster.figure(node, "stampede_raft_purged_index") > Some(0));
+        until("the log is purged", || cluster.metric(node, "stampede_raft_purged_index") > Some(0));
     }
 }
 

@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha512};
 
-use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 
@@ -15,7 +15,7 @@ const MIDTRANS_KEY: &str = "key-of-the-test";
 /// Returns the status code, and the body if it is JSON.
 fn post(address: &str, path: &str, token: &str, body: &str) -> (u16, Value) {
     let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let headers = format!("Host: node\r\nConnection: close\r\nX-Callback-Token: {token}\r\nContent-Length: {}", body.len());
     stream.write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
     let mut answer = String::new();

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::harness::{Cluster, PATIENCE};
+use crate::harness::{Cluster, WAIT_TIMEOUT};
 use crate::support::contract::{self, Facts};
 use crate::support::metrics_page;
 
@@ -39,7 +39,7 @@ fn scrape_all(cluster: &Cluster) -> Facts {
         // A recording cannot know what it waits for.
         let is_complete =
             if contract::is_recording() { start.elapsed() > Duration::from_secs(10) } else { released.is_subset(&today) };
-        if is_complete || start.elapsed() > PATIENCE {
+        if is_complete || start.elapsed() > WAIT_TIMEOUT {
             return today;
         }
         std::thread::sleep(Duration::from_millis(250));

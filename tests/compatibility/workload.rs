@@ -26,7 +26,7 @@ impl Client {
         let words: Vec<&str> = line.split(' ').collect();
         if words[0] == "events" {
             // It would wait forever for a missing event. This run has a deadline.
-            self.cluster.begin(&words).wait();
+            self.cluster.spawn_command(&words).wait();
         }
         let output = self.cluster.stampede(&[&words[..], &["-o", "json", "--timeout", "60s"]].concat());
         let error = String::from_utf8_lossy(&output.stderr);

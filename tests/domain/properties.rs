@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use stampede::domain::invariants::{
-    order_moved_along_arrows, payment_never_changed, refund_only_settled, stamping_never_changed, violations,
+    order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed, violations,
 };
 use stampede::domain::{
     Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place, Refusal, Reply, apply,
@@ -151,7 +151,7 @@ proptest! {
             prop_assert_eq!(violations(&ledger), []);
             prop_assert!(time_before <= ledger_time(&ledger));
             for id in before.all_orders().chain(ledger.all_orders()).map(|order| order.id) {
-                prop_assert_eq!(order_moved_along_arrows(before.peek_order(id), ledger.peek_order(id)), Ok(()));
+                prop_assert_eq!(order_transition_is_valid(before.peek_order(id), ledger.peek_order(id)), Ok(()));
             }
             for payment in before.all_payments() {
                 prop_assert_eq!(payment_never_changed(Some(payment), ledger.peek_payment(&payment.name)), Ok(()));

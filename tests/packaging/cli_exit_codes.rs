@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::support::stampede;
 
 /// Returns a loopback address on which nothing listens.
-fn nobody() -> String {
+fn unused_address() -> String {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap().to_string()
 }
@@ -14,7 +14,7 @@ const ORDER: &str = "01932f5e-7c00-7000-8000-000000000001";
 
 #[test]
 fn failures_have_exit_codes_and_next_steps() {
-    let nobody = nobody();
+    let nobody = unused_address();
     let table: [(&[&str], i32, &str); 10] = [
         (&["no-such-command"], 2, "--help"),
         (&["order", "place"], 2, "--series"),
@@ -51,7 +51,7 @@ fn validate_fails_without_the_key_file() {
 
 #[test]
 fn order_id_is_printed_before_sending() {
-    let output = stampede(&["order", "place", "--series", "CPN", "--server", &nobody()]);
+    let output = stampede(&["order", "place", "--series", "CPN", "--server", &unused_address()]);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(stderr.starts_with("placing order "), "{stderr}");
     assert!(output.stdout.is_empty(), "only data goes to standard output");

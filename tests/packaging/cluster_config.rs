@@ -54,7 +54,10 @@ const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
 #[test]
 fn keys_toml_is_up_to_date() {
     let path = folder().join("keys.toml");
-    let made = format!("# Every key with its default: what `stampede config print` says. Made by a test.\n\n{}", reference());
+    let made = format!(
+        "# Every key with its default, as `stampede config print` shows it. A test generates this file.\n\n{}",
+        reference()
+    );
     if std::env::var_os(UPDATE).is_some() {
         std::fs::write(&path, &made).unwrap();
     }

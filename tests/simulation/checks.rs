@@ -88,11 +88,11 @@ impl Checks {
 
     /// Checks the state transitions of the records that an entry changed. New records are skipped,
     /// because the same entry may advance them further.
-    pub fn moved(&self, node_id: u64, edits: &[Edit]) {
+    pub fn check_transitions(&self, node_id: u64, edits: &[Edit]) {
         for edit in edits {
             let judged = match (&edit.before, &edit.after) {
                 (Some(Change::Order(before)), Change::Order(after)) => {
-                    invariants::order_moved_along_arrows(Some(before), Some(after))
+                    invariants::order_transition_is_valid(Some(before), Some(after))
                 }
                 (Some(Change::Payment(before)), Change::Payment(after)) => {
                     invariants::payment_never_changed(Some(before), Some(after))
@@ -127,7 +127,7 @@ impl Checks {
     }
 
     /// Periodically checks the domain invariants over a replica's whole ledger.
-    pub fn ledger_now_and_then(&self, node_id: u64, ledger: &MemoryLedger) {
+    pub fn check_ledger_periodically(&self, node_id: u64, ledger: &MemoryLedger) {
         let is_due = {
             let mut state = self.lock();
             state.applies += 1;

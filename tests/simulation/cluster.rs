@@ -206,7 +206,7 @@ impl Cluster {
     }
 
     /// Whether this incarnation of the node is still running.
-    pub fn lives(&self, node_id: u64, life: u64) -> bool {
+    pub fn is_alive(&self, node_id: u64, life: u64) -> bool {
         self.node(node_id).is_some_and(|(_, now)| now == life)
     }
 

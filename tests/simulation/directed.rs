@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SPARE, SimNode};
 use crate::net::{Cut, Direction};
 use crate::oracle::Answer;
 use crate::swarm::{DiskFaults, NetworkFaults, Swarm};
-use crate::workload::Shop;
+use crate::workload::Workload;
 use crate::world::{World, elapsed, sleep};
 
 pub const SEEDS: u64 = 20;
@@ -23,10 +23,10 @@ pub const SEEDS: u64 = 20;
 /// A lease, an election, a second election after a split vote, and the retry pauses.
 pub const NEW_LEADER_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(5);
 /// Time for a node to detect isolation: the detection time plus one check.
-const CUT_OFF_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(limits::CUT_OFF_AFTER_ELECTIONS + 1);
+const ISOLATED_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(limits::ISOLATED_AFTER_ELECTION_TIMEOUTS + 1);
 /// The same, when only the leader can detect it: adds the first unanswered heartbeat and the one
 /// that reports it.
-const UNHEARD_WITHIN: Duration = CUT_OFF_WITHIN.saturating_add(ELECTION_TIMEOUT_MAX);
+const ONE_WAY_ISOLATED_WITHIN: Duration = ISOLATED_WITHIN.saturating_add(ELECTION_TIMEOUT_MAX);
 /// Longer than a lease and an election.
 pub const A_WHILE: Duration = Duration::from_secs(1);
 /// Between calls in a loop. Without it a virtual second holds hundreds of calls, which cost real
@@ -34,7 +34,7 @@ pub const A_WHILE: Duration = Duration::from_secs(1);
 const CALL_PAUSE: Duration = Duration::from_millis(10);
 
 /// Runs `script` on a fault-free cluster once it serves requests.
-pub fn play<T, F>(seed: u64, change: impl FnOnce(&mut Swarm), script: impl FnOnce(Cluster, Shop) -> F) -> T
+pub fn run_scenario<T, F>(seed: u64, change: impl FnOnce(&mut Swarm), script: impl FnOnce(Cluster, Workload) -> F) -> T
 where
     T: Send + 'static,
     F: Future<Output = T> + Send,
@@ -43,7 +43,7 @@ where
     let mut swarm = Swarm::calm(&world);
     change(&mut swarm);
     let cluster = Cluster::new(world.clone(), swarm);
-    let workload = Shop::new(cluster.clone());
+    let workload = Workload::new(cluster.clone());
     let result = SimRuntime::with_seed(seed).block_on(async move {
         cluster.initialize().await;
         while !is_served(&workload, NODES[0], A_WHILE).await {}
@@ -54,7 +54,7 @@ where
 }
 
 /// Whether a command submitted at this node is committed and applied.
-async fn is_served(workload: &Shop, node_id: u64, within: Duration) -> bool {
+async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> bool {
     let command = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
     matches!(workload.call(node_id, vec![command], within).await.as_slice(), [Answer::Replied(_)])
 }
@@ -80,7 +80,7 @@ fn from(node_id: u64) -> BTreeSet<Direction> {
 fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
     for seed in 0..SEEDS {
         let loses = |swarm: &mut Swarm| swarm.network = NetworkFaults { loses: Some("transfer"), ..swarm.network.clone() };
-        let stalled = play(seed, loses, |cluster, workload| async move {
+        let stalled = run_scenario(seed, loses, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
             SimRuntime::spawn(async move { drop(node.transfer_leader(None, A_WHILE).await) });
@@ -99,8 +99,8 @@ fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
 }
 
 /// The leader and its term, before and after one follower is partitioned for a while.
-fn around_a_cut(without: Option<Safeguard>) -> [(u64, u64); 2] {
-    play(
+fn leader_around_a_partition(without: Option<Safeguard>) -> [(u64, u64); 2] {
+    run_scenario(
         1,
         |swarm| swarm.without = without,
         |cluster, _workload| async move {
@@ -118,16 +118,16 @@ fn around_a_cut(without: Option<Safeguard>) -> [(u64, u64); 2] {
 
 #[test]
 fn partitioned_follower_rejoins_without_an_election() {
-    let [before, after] = around_a_cut(None);
+    let [before, after] = leader_around_a_partition(None);
     assert_eq!(before, after);
-    let [before, after] = around_a_cut(Some(Safeguard::PreVote));
+    let [before, after] = leader_around_a_partition(Some(Safeguard::PreVote));
     assert!(after.1 > before.1, "without Pre-Vote the term must rise: {before:?}, {after:?}");
 }
 
 #[test]
 fn isolated_node_reports_no_leader_until_it_reconnects() {
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         let hearing = || -> Vec<u64> {
             cluster.statuses().iter().filter(|status| status.hears_leader).map(|status| status.node_id).collect()
         };
@@ -170,7 +170,7 @@ async fn rejects_immediately(cluster: &Cluster, node_id: u64) -> bool {
 fn leader_or_follower_is_replaced_and_the_new_node_serves() {
     for (seed, leads) in (0..SEEDS).zip([true, false].into_iter().cycle()) {
         let nothing = |_: &mut Swarm| ();
-        play(seed, nothing, |cluster, workload| async move {
+        run_scenario(seed, nothing, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let old = if leads { leader } else { others(leader)[0] };
             crate::members::replace(&cluster, old).await;
@@ -191,7 +191,7 @@ fn leader_or_follower_is_replaced_and_the_new_node_serves() {
 #[test]
 fn former_leader_waits_for_the_next_leader() {
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
         let (node, _) = cluster.node(leader).expect("it runs");
@@ -203,7 +203,7 @@ fn former_leader_waits_for_the_next_leader() {
 #[test]
 fn leader_that_regains_its_quorum_clears_its_isolation() {
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         let (leader, term) = leader_and_term(&cluster);
         // Every link is cut, so no election can succeed.
         let links =
@@ -222,7 +222,7 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
 #[test]
 fn reads_over_the_limit_are_shed_immediately() {
     let nothing = |_: &mut Swarm| ();
-    let ends = play(1, nothing, |cluster, _workload| async move {
+    let ends = run_scenario(1, nothing, |cluster, _workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let alone = others(leader)[0];
         cluster.cut(&from(alone).union(&towards(alone)).copied().collect(), Cut::BlackHole);
@@ -245,13 +245,13 @@ fn reads_over_the_limit_are_shed_immediately() {
 fn waiting_requests_fail_before_their_deadline_on_isolation() {
     for cuts_leader in [false, true] {
         let nothing = |_: &mut Swarm| ();
-        let waited = play(1, nothing, |cluster, _workload| async move {
+        let waited = run_scenario(1, nothing, |cluster, _workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let cut = if cuts_leader { leader } else { others(leader)[0] };
             cluster.cut(&from(cut).union(&towards(cut)).copied().collect(), Cut::BlackHole);
             time_until_rejected(&cluster, cut).await
         });
-        assert!(waited <= CUT_OFF_WITHIN, "{waited:?}");
+        assert!(waited <= ISOLATED_WITHIN, "{waited:?}");
     }
 }
 
@@ -259,7 +259,7 @@ fn waiting_requests_fail_before_their_deadline_on_isolation() {
 fn repeated_partition_from_the_same_leader_is_detected_sooner() {
     let is_sooner = |joined_for: Duration, hands_over: bool| {
         let nothing = |_: &mut Swarm| ();
-        let waited = play(1, nothing, move |cluster, workload| async move {
+        let waited = run_scenario(1, nothing, move |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let [flaps, third] = others(leader)[..] else { unreachable!("three nodes") };
             let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -284,7 +284,7 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
 #[test]
 fn follower_behind_a_flapping_link_is_held_down() {
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let flaps = others(leader)[0];
         let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -295,7 +295,7 @@ fn follower_behind_a_flapping_link_is_held_down() {
         let (node, _) = cluster.node(flaps).expect("it runs");
         assert!(node.read(Consistency::Linearizable, A_WHILE).await.is_err(), "it has only just regained contact");
         assert!(!node.hears_leader(), "it must not report itself as ready");
-        sleep(CUT_OFF_WITHIN).await;
+        sleep(ISOLATED_WITHIN).await;
         assert!(node.hears_leader() && is_served(&workload, flaps, A_WHILE).await);
     });
 }
@@ -304,7 +304,7 @@ fn follower_behind_a_flapping_link_is_held_down() {
 fn consecutive_short_silences_count_as_one_partition() {
     let is_cut_off = |joined_for: Duration| {
         let nothing = |_: &mut Swarm| ();
-        play(1, nothing, move |cluster, workload| async move {
+        run_scenario(1, nothing, move |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let flaps = others(leader)[0];
             let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -342,13 +342,13 @@ async fn time_until_rejected(cluster: &Cluster, node_id: u64) -> Duration {
 fn one_way_partitioned_node_rejects_requests_until_healed() {
     for (seed, led) in (0..SEEDS).zip([false, true].into_iter().cycle()) {
         let nothing = |_: &mut Swarm| ();
-        play(seed, nothing, |cluster, workload| async move {
+        run_scenario(seed, nothing, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let mute = if led { leader } else { others(leader)[0] };
             cluster.cut(&from(mute), Cut::BlackHole);
             let waited = time_until_rejected(&cluster, mute).await;
             // A former leader only learns of the problem from the next leader.
-            let bound = if led { NEW_LEADER_WITHIN + UNHEARD_WITHIN } else { UNHEARD_WITHIN };
+            let bound = if led { NEW_LEADER_WITHIN + ONE_WAY_ISOLATED_WITHIN } else { ONE_WAY_ISOLATED_WITHIN };
             assert!(waited <= bound, "seed {seed}: {waited:?}");
             sleep(A_WHILE).await;
             assert!(rejects_immediately(&cluster, mute).await, "seed {seed}");
@@ -365,7 +365,7 @@ fn one_way_partitioned_node_rejects_requests_until_healed() {
 #[test]
 fn follower_of_a_leader_without_quorum_rejects_requests() {
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         // Two of four hear each other.
         crate::members::add(&cluster).await;
         let (leader, _) = leader_and_term(&cluster);
@@ -374,7 +374,7 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
         cluster.crash(SPARE);
         let waited = time_until_rejected(&cluster, follower).await;
         // Such a leader sends nothing for a lease and an election, and then reports the silence.
-        assert!(waited <= UNHEARD_WITHIN + 2 * ELECTION_TIMEOUT_MAX, "{waited:?}");
+        assert!(waited <= ONE_WAY_ISOLATED_WITHIN + 2 * ELECTION_TIMEOUT_MAX, "{waited:?}");
         cluster.start(away).await;
         sleep(A_WHILE).await;
         assert!(is_served(&workload, follower, A_WHILE).await);
@@ -385,7 +385,7 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
 fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
     const STALL: Duration = Duration::from_secs(10);
     let nothing = |_: &mut Swarm| ();
-    play(1, nothing, |cluster, workload| async move {
+    run_scenario(1, nothing, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let behind = others(leader)[0];
         cluster.ledger(behind).set_faults(stalled_disk(&cluster, STALL));
@@ -401,14 +401,14 @@ fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
         let read = read.map(|_| ());
         assert!(matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })), "{read:?}");
         let waited = elapsed() - begun;
-        assert!(waited <= ELECTION_TIMEOUT_MAX + CUT_OFF_WITHIN, "{waited:?}");
+        assert!(waited <= ELECTION_TIMEOUT_MAX + ISOLATED_WITHIN, "{waited:?}");
     });
 }
 
 /// Whether another leader serves soon after the leader stops receiving messages, while its own
 /// messages still arrive.
 fn is_replaced_when_deaf(without: Option<Safeguard>) -> bool {
-    play(
+    run_scenario(
         1,
         |swarm| swarm.without = without,
         |cluster, workload| async move {
@@ -442,7 +442,7 @@ fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
 fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool {
     const STALL: Duration = Duration::from_secs(10);
     let nothing = |_: &mut Swarm| ();
-    let (others_serve_after, follows, old, new, stepped_down) = play(seed, nothing, |cluster, workload| async move {
+    let (others_serve_after, follows, old, new, stepped_down) = run_scenario(seed, nothing, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
         let begun = elapsed();
@@ -481,7 +481,7 @@ fn a_leader_whose_disk_stalls_steps_down() {
 #[test]
 fn failed_log_sync_stops_the_leader_and_acknowledges_nothing() {
     let nothing = |_: &mut Swarm| ();
-    let (is_served, fatal) = play(1, nothing, |cluster, workload| async move {
+    let (is_served, fatal) = run_scenario(1, nothing, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let (node, _) = cluster.node(leader).expect("it runs");
         for node_id in NODES {

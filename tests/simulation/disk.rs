@@ -14,10 +14,10 @@ use prost::Message;
 use rand::RngExt;
 use stampede::planted::Bug;
 use stampede::proto::storage::LogEntry;
-use stampede::storage::{LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteDone};
+use stampede::storage::{LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback};
 
 use crate::swarm::DiskFaults;
-use crate::world::{Dice, World, sleep, trace};
+use crate::world::{RngStream, World, sleep, trace};
 
 /// Writes that one sync may cover; more waits for the next.
 const WRITES_PER_SYNC_MAX: usize = 64;
@@ -82,7 +82,7 @@ fn position_of(record: &LogRecord) -> Option<LogPosition> {
 struct Disk {
     durable: Durable,
     /// Written, not synced, oldest first.
-    queued: VecDeque<(LogWrite, WriteDone)>,
+    queued: VecDeque<(LogWrite, WriteCallback)>,
     is_syncing: bool,
     /// The one incarnation whose handle works.
     incarnation: u64,
@@ -120,7 +120,7 @@ impl SimLog {
 
     /// The power goes. Every handle so far is dead; the one returned is the next incarnation's.
     pub fn crash(&self) -> Self {
-        let survives = self.world.chance(Dice::Disk, self.faults().torn_chance);
+        let survives = self.world.chance(RngStream::Disk, self.faults().torn_chance);
         let incarnation;
         let lost = {
             let mut disk = self.lock();
@@ -133,7 +133,7 @@ impl SimLog {
         let (mut writes, dropped_callbacks): (Vec<_>, Vec<_>) = lost.into_iter().unzip();
         let queued = writes.len();
         if survives {
-            writes.truncate(self.world.draw(Dice::Disk, |rng| rng.random_range(0..=queued)));
+            writes.truncate(self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=queued)));
             self.keep_torn(&mut writes);
         } else {
             writes.clear();
@@ -150,7 +150,7 @@ impl SimLog {
         }
         // Skipping the sync has the same effect as a disk that lies.
         if self.faults().lies || Bug::SkipLogFsync.is_active() {
-            let forgotten = self.world.draw(Dice::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
+            let forgotten = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
             disk.durable.forget(forgotten);
         }
         drop(disk);
@@ -162,7 +162,7 @@ impl SimLog {
     /// The last append that survived may have lost its tail.
     fn keep_torn(&self, writes: &mut [LogWrite]) {
         if let Some(LogWrite::Append(records)) = writes.last_mut() {
-            let kept = self.world.draw(Dice::Disk, |rng| rng.random_range(0..=records.len()));
+            let kept = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=records.len()));
             records.truncate(kept);
         }
     }
@@ -180,12 +180,12 @@ impl SimLog {
     async fn sync_queued(self) {
         loop {
             let faults = self.faults();
-            let stalls = self.world.chance(Dice::Disk, faults.stall_chance);
+            let stalls = self.world.chance(RngStream::Disk, faults.stall_chance);
             let covered = self.lock().queued.len().min(WRITES_PER_SYNC_MAX);
             if stalls {
                 self.world.count("disk stalls");
             }
-            sleep(self.world.micros(Dice::Disk, if stalls { faults.stall } else { faults.sync })).await;
+            sleep(self.world.micros(RngStream::Disk, if stalls { faults.stall } else { faults.sync })).await;
             let mut disk = self.lock();
             if self.is_dead(&disk) {
                 return;
@@ -206,15 +206,15 @@ impl SimLog {
 }
 
 fn broken() -> StorageError {
-    StorageError::Io { operation: "syncing the log", cause: "the disk fails".into() }
+    StorageError::Io { operation: "sync the log", cause: "the disk fails".into() }
 }
 
 fn dead() -> StorageError {
-    StorageError::Io { operation: "reading the log", cause: "the node was killed".into() }
+    StorageError::Io { operation: "read the log", cause: "the node was killed".into() }
 }
 
 impl LogStore for SimLog {
-    fn write(&self, write: LogWrite, done: WriteDone) {
+    fn write(&self, write: LogWrite, done: WriteCallback) {
         let mut disk = self.lock();
         if self.is_dead(&disk) {
             drop(disk);
@@ -238,7 +238,7 @@ impl LogStore for SimLog {
     }
 
     async fn read(&self, range: Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
-        sleep(self.world.micros(Dice::Disk, READ)).await;
+        sleep(self.world.micros(RngStream::Disk, READ)).await;
         let disk = self.lock();
         if self.is_dead(&disk) {
             return Err(dead());

@@ -7,12 +7,12 @@ use stampede::domain::{Command, OrderId};
 use stampede::limits;
 
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, play};
+use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
 use crate::swarm::Swarm;
 use crate::world::{elapsed, sleep};
 
 /// Time for one round of digest comparison to start and finish.
-const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::DIGEST_WITHIN);
+const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::DIGEST_TIMEOUT);
 
 /// A command through the log, and a read.
 async fn ask(cluster: &Cluster, node_id: u64) -> (Result<(), SubmitError>, Result<(), ReadError>) {
@@ -26,7 +26,7 @@ async fn serves(cluster: &Cluster, node_id: u64) -> bool {
     ask(cluster, node_id).await == (Ok(()), Ok(()))
 }
 
-async fn is_out(cluster: &Cluster, node_id: u64) -> bool {
+async fn is_out_of_service(cluster: &Cluster, node_id: u64) -> bool {
     const DIFFERS: RetryReason = RetryReason::LedgerDiffers;
     let told = ask(cluster, node_id).await;
     matches!(told, (Err(SubmitError::Retry { reason: DIFFERS, .. }), Err(ReadError::Retry { reason: DIFFERS, .. })))
@@ -47,14 +47,14 @@ fn nothing(_: &mut Swarm) {}
 #[test]
 fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
     for seed in 0..SEEDS {
-        play(seed, nothing, |cluster, _workload| async move {
+        run_scenario(seed, nothing, |cluster, _workload| async move {
             let (diverged, _) = leader_and_term(&cluster);
-            cluster.ledger(diverged).change("something");
+            cluster.ledger(diverged).diverge("something");
             sleep(NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
             assert_eq!(found(&cluster), vec![(vec![diverged], false); 3], "seed {seed}");
             let (leader, _) = leader_and_term(&cluster);
             assert_ne!(leader, diverged, "seed {seed}");
-            assert!(is_out(&cluster, diverged).await, "seed {seed}");
+            assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
             for node_id in others(diverged) {
                 assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
             }
@@ -65,18 +65,18 @@ fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
             let begun = elapsed();
             while !serves(&cluster, last).await {
                 assert!(elapsed() < begun + 3 * NEW_LEADER_WITHIN, "seed {seed}: two of three are there");
-                sleep(limits::DISK_LOOK_INTERVAL).await;
+                sleep(limits::DISK_POLL_INTERVAL).await;
             }
-            assert!(is_out(&cluster, diverged).await, "seed {seed}");
+            assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
         });
     }
 }
 
 #[test]
 fn without_an_agreeing_majority_all_nodes_serve_and_report_it() {
-    play(1, nothing, |cluster, _workload| async move {
-        cluster.ledger(NODES[0]).change("something");
-        cluster.ledger(NODES[1]).change("something else");
+    run_scenario(1, nothing, |cluster, _workload| async move {
+        cluster.ledger(NODES[0]).diverge("something");
+        cluster.ledger(NODES[1]).diverge("something else");
         sleep(NOTICED_WITHIN).await;
         assert_eq!(found(&cluster), vec![(Vec::new(), true); 3]);
         for node_id in NODES {

@@ -1,7 +1,7 @@
 //! Leadership transfer scenarios with drained and dead nodes.
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SimNode};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, play};
+use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
 use crate::world::sleep;
 
 fn node(cluster: &Cluster, node_id: u64) -> SimNode {
@@ -13,7 +13,7 @@ fn node(cluster: &Cluster, node_id: u64) -> SimNode {
 fn when_idle<F: Future<Output = ()> + Send>(script: impl Fn(Cluster, [u64; 3]) -> F + Sync) {
     for seed in 0..SEEDS {
         let script = &script;
-        play(
+        run_scenario(
             seed,
             |_| (),
             |cluster, _workload| async move {

@@ -14,12 +14,12 @@ use stampede::domain::{
 use stampede::storage::audit::{Chain, Replay};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{
-    AuditName, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError, apply_entry,
+    AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError, apply_entry,
 };
 
 use crate::checks::Checks;
 use crate::swarm::DiskFaults;
-use crate::world::{Dice, World, sleep, trace};
+use crate::world::{RngStream, World, sleep, trace};
 
 /// As many as consensus can ask for between two samples.
 const RECENT_DIGESTS_MAX: usize = 256;
@@ -80,7 +80,7 @@ fn dead(operation: &'static str) -> StorageError {
 }
 
 /// Recomputes the digest from the contents of `ledger`.
-fn count_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
+fn compute_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
     for change in MemoryLedger::clone(&ledger.records).into_changes() {
         let record = EncodedRecord::of(&change);
@@ -88,7 +88,7 @@ fn count_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
     }
     let mut chain = Chain::from_genesis();
     ledger.audit.iter().try_for_each(|record| chain.follow(record).map(drop))?;
-    digest.replace_audit_head(AuditName::GENESIS, chain.head());
+    digest.replace_audit_head(AuditHash::GENESIS, chain.head());
     Ok(digest)
 }
 
@@ -130,7 +130,7 @@ impl SimLedger {
     pub fn crash(&self) -> Self {
         let mut state = self.lock();
         let unflushed = std::mem::take(&mut state.unflushed);
-        let kept = self.world.draw(Dice::Disk, |rng| rng.random_range(0..=unflushed.len()));
+        let kept = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=unflushed.len()));
         let lost = unflushed.len() - kept;
         let mut survivor = state.flushed.clone();
         let mut before = survivor.meta.clone();
@@ -156,7 +156,7 @@ impl SimLedger {
     }
 
     /// Makes the ledger diverge silently, as if it had one more record.
-    pub fn change(&self, record: &str) {
+    pub fn diverge(&self, record: &str) {
         let mut state = self.lock();
         state.now.meta.digest.add(record.as_bytes(), b"");
         let digest = state.now.meta.digest;
@@ -172,7 +172,7 @@ impl SimLedger {
     /// Checks that the incrementally updated digest matches the records.
     pub fn verify_digest(&self) -> Result<(), String> {
         let now = self.lock().now.clone();
-        let counted = count_digest(&now).map_err(|error| error.to_string())?;
+        let counted = compute_digest(&now).map_err(|error| error.to_string())?;
         if counted == now.meta.digest { Ok(()) } else { Err(format!("kept {}, counted {counted}", now.meta.digest)) }
     }
 
@@ -188,10 +188,10 @@ impl SimLedger {
     }
 
     /// Occasionally stalls an operation.
-    async fn dawdle(&self) {
+    async fn maybe_stall(&self) {
         let faults = self.faults();
-        if self.world.chance(Dice::Disk, faults.stall_chance) {
-            sleep(self.world.micros(Dice::Disk, faults.stall)).await;
+        if self.world.chance(RngStream::Disk, faults.stall_chance) {
+            sleep(self.world.micros(RngStream::Disk, faults.stall)).await;
         }
     }
 }
@@ -205,7 +205,7 @@ impl LedgerStore for SimLedger {
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
-        self.dawdle().await;
+        self.maybe_stall().await;
         let mut state = self.alive("applying")?;
         let (mut all_changes, mut all_audit) = (Vec::new(), Vec::new());
         let mut all_replies = Vec::with_capacity(entries.len());
@@ -214,7 +214,7 @@ impl LedgerStore for SimLedger {
             let view = SimView(now.clone());
             let applied = apply_entry(&mut Overlay::new(&view), &mut now.meta, &entry)?;
             drop(view);
-            self.checks.moved(self.node_id, &applied.edits);
+            self.checks.check_transitions(self.node_id, &applied.edits);
             let records = Arc::make_mut(&mut now.records);
             for edit in applied.edits {
                 records.absorb(edit.after.clone());
@@ -233,8 +233,8 @@ impl LedgerStore for SimLedger {
         }
         let surplus = state.recent.len().saturating_sub(RECENT_DIGESTS_MAX);
         state.recent.drain(..surplus);
-        self.checks.ledger_now_and_then(self.node_id, &now.records);
-        if self.world.chance(Dice::Disk, self.faults().ledger_flush_chance) {
+        self.checks.check_ledger_periodically(self.node_id, &now.records);
+        if self.world.chance(RngStream::Disk, self.faults().ledger_flush_chance) {
             state.flushed = now.clone();
             state.unflushed.clear();
         } else {
@@ -245,7 +245,7 @@ impl LedgerStore for SimLedger {
     }
 
     async fn has_expired(&self, now: LedgerTime) -> Result<bool, StorageError> {
-        self.dawdle().await;
+        self.maybe_stall().await;
         Ok(!self.alive("looking for expired orders")?.now.records.expiring(now, 1).unwrap_or_default().is_empty())
     }
 
@@ -263,8 +263,8 @@ impl LedgerStore for SimLedger {
         let store = self.clone();
         async move {
             let captured = captured?;
-            sleep(store.world.micros(Dice::Disk, store.faults().sync)).await;
-            store.dawdle().await;
+            sleep(store.world.micros(RngStream::Disk, store.faults().sync)).await;
+            store.maybe_stall().await;
             let mut state = store.alive("building a snapshot")?;
             let at = index(&captured.meta);
             trace!(store.world, "n{} built snapshot {at}", store.node_id);
@@ -283,9 +283,9 @@ impl LedgerStore for SimLedger {
     }
 
     async fn install_snapshot(&self, snapshot: SimSnapshot) -> Result<LedgerMeta, StorageError> {
-        sleep(self.world.micros(Dice::Disk, self.faults().sync)).await;
-        self.dawdle().await;
-        let counted = count_digest(&snapshot)?;
+        sleep(self.world.micros(RngStream::Disk, self.faults().sync)).await;
+        self.maybe_stall().await;
+        let counted = compute_digest(&snapshot)?;
         if counted != snapshot.meta.digest {
             let cause = format!("its digest is {counted}, not {}", snapshot.meta.digest);
             return Err(StorageError::Corrupt { what: "the snapshot".into(), cause });

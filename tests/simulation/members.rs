@@ -14,8 +14,8 @@ use stampede::limits;
 use stampede::proto::storage::MemberNode;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
-use crate::directed::{A_WHILE, leader_and_term, others, play};
-use crate::world::{Dice, elapsed, sleep, trace};
+use crate::directed::{A_WHILE, leader_and_term, others, run_scenario};
+use crate::world::{RngStream, elapsed, sleep, trace};
 
 const TOKEN: [u8; 16] = [1; 16];
 const JOINER: [u8; 16] = [2; 16];
@@ -33,7 +33,7 @@ pub fn replacing(cluster: &Cluster) -> Arc<AtomicBool> {
     if let Some(old) = cluster.swarm.replaces {
         let (cluster, done) = (cluster.clone(), is_done.clone());
         SimRuntime::spawn(async move {
-            sleep(cluster.world.micros(Dice::Schedule, BEGINS)).await;
+            sleep(cluster.world.micros(RngStream::Schedule, BEGINS)).await;
             replace(&cluster, old).await;
             done.store(true, Ordering::Release);
         });
@@ -117,7 +117,7 @@ where
             let node_id = node.status().node_id;
             match ask(node).await {
                 // The response of a node that crashed in the meantime is lost.
-                Ok(answer) if cluster.lives(node_id, life) => return Some(answer),
+                Ok(answer) if cluster.is_alive(node_id, life) => return Some(answer),
                 Ok(_) => {}
                 Err(MemberError::Token(refusal)) => {
                     cluster.world.violate("TokenRefused", refusal.to_string());
@@ -126,13 +126,13 @@ where
                 Err(error) => trace!(cluster.world, "operator at n{node_id}: {error}"),
             }
         }
-        sleep(cluster.world.micros(Dice::Schedule, PAUSE)).await;
+        sleep(cluster.world.micros(RngStream::Schedule, PAUSE)).await;
     }
 }
 
 #[test]
 fn second_concurrent_change_is_rejected_as_in_progress() {
-    play(
+    run_scenario(
         1,
         |_| (),
         |cluster, _workload| async move {

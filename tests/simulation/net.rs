@@ -26,7 +26,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::cluster::SimNode;
 use crate::ledger::SimSnapshot;
 use crate::swarm::NetworkFaults;
-use crate::world::{Dice, World, sleep, sleep_until, trace};
+use crate::world::{RngStream, World, sleep, sleep_until, trace};
 
 /// Maximum messages in flight in one direction of an append stream.
 const STREAM_IN_FLIGHT_MAX: usize = 64;
@@ -114,17 +114,17 @@ impl Network {
     }
 
     /// How long the next message takes, or that it is lost.
-    fn fate(&self) -> Option<Duration> {
+    fn draw_delay(&self) -> Option<Duration> {
         let faults = self.lock().faults.clone();
-        if self.world.chance(Dice::Network, faults.drop_chance) {
+        if self.world.chance(RngStream::Network, faults.drop_chance) {
             self.world.count("messages dropped");
             return None;
         }
-        let is_slow = self.world.chance(Dice::Network, faults.slow_chance);
+        let is_slow = self.world.chance(RngStream::Network, faults.slow_chance);
         if is_slow {
             self.world.count("messages delayed");
         }
-        Some(self.world.micros(Dice::Network, if is_slow { faults.slow } else { faults.delay }))
+        Some(self.world.micros(RngStream::Network, if is_slow { faults.slow } else { faults.delay }))
     }
 }
 
@@ -163,7 +163,7 @@ fn no_answer(why: &str) -> LinkError {
     LinkError::NoAnswer(why.into())
 }
 
-fn as_the_caller_sees(error: PeerError) -> LinkError {
+fn to_link_error(error: PeerError) -> LinkError {
     match error {
         PeerError::Refused(why) => LinkError::Refused(why),
         PeerError::Unknown(why) | PeerError::Stopped(why) => LinkError::NoAnswer(why),
@@ -223,7 +223,7 @@ impl SimLink {
             trace!(link.network.world, "net {}>{} {name}", link.from, link.to);
             let handled = handle(node, over_the_wire(&request)).await;
             link.carry((link.to, link.from), to_life).await?;
-            Some(handled.map(|message| over_the_wire(&message)).map_err(as_the_caller_sees))
+            Some(handled.map(|message| over_the_wire(&message)).map_err(to_link_error))
         };
         // Use a separate task: a delivered request is handled even if the caller has given up.
         SimRuntime::spawn(async move {
@@ -242,7 +242,7 @@ impl SimLink {
 
     /// Waits while a message is in flight. Returns `None` if it is lost.
     async fn carry(&self, direction: Direction, to_life: u64) -> Option<()> {
-        sleep(self.network.fate()?).await;
+        sleep(self.network.draw_delay()?).await;
         self.arrives(direction, to_life).then_some(())
     }
 
@@ -250,7 +250,7 @@ impl SimLink {
     async fn send_requests(
         self,
         mut requests: BoxStream<'static, AppendRequest>,
-        to_peer: mpsc::Sender<OnTheWay<AppendRequest>>,
+        to_peer: mpsc::Sender<InTransit<AppendRequest>>,
         unanswered: Unanswered,
     ) {
         let mut arrival = SimInstant::now();
@@ -260,7 +260,7 @@ impl SimLink {
                 Either::Right(((), _)) => return,
             };
             // A lost message breaks the stream.
-            let (Some(request), Some(delay)) = (next, self.network.fate()) else { return };
+            let (Some(request), Some(delay)) = (next, self.network.draw_delay()) else { return };
             unanswered.lock().expect("one thread").push_back(SimInstant::now());
             arrival = arrival.max(SimInstant::now() + delay);
             if to_peer.send((arrival, over_the_wire(&request))).await.is_err() {
@@ -273,7 +273,7 @@ impl SimLink {
     async fn send_answers(
         self,
         mut answers: BoxStream<'static, Result<AppendResponse, PeerError>>,
-        to_caller: mpsc::Sender<OnTheWay<Result<AppendResponse, LinkError>>>,
+        to_caller: mpsc::Sender<InTransit<Result<AppendResponse, LinkError>>>,
     ) {
         let mut arrival = SimInstant::now();
         loop {
@@ -281,9 +281,9 @@ impl SimLink {
                 Either::Left((next, _)) => next,
                 Either::Right(((), _)) => return,
             };
-            let (Some(answer), Some(delay)) = (next, self.network.fate()) else { return };
+            let (Some(answer), Some(delay)) = (next, self.network.draw_delay()) else { return };
             arrival = arrival.max(SimInstant::now() + delay);
-            let answer = answer.map(|message| over_the_wire(&message)).map_err(as_the_caller_sees);
+            let answer = answer.map(|message| over_the_wire(&message)).map_err(to_link_error);
             if to_caller.send((arrival, answer)).await.is_err() {
                 return;
             }
@@ -296,7 +296,7 @@ impl SimLink {
         self,
         direction: Direction,
         to_life: u64,
-        sent: mpsc::Receiver<OnTheWay<M>>,
+        sent: mpsc::Receiver<InTransit<M>>,
     ) -> BoxStream<'static, M> {
         stream::unfold((self, sent), move |(link, mut sent)| async move {
             let (arrival, message) = sent.recv().await?;
@@ -311,7 +311,7 @@ impl SimLink {
 }
 
 /// When a message arrives, and the message.
-type OnTheWay<M> = (SimInstant, M);
+type InTransit<M> = (SimInstant, M);
 /// When each request that has no answer yet was sent.
 type Unanswered = Arc<Mutex<VecDeque<SimInstant>>>;
 

@@ -16,13 +16,13 @@ use crate::cluster::Cluster;
 use crate::members;
 use crate::schedule;
 use crate::swarm::Swarm;
-use crate::workload::Shop;
+use crate::workload::Workload;
 use crate::world::{Violation, World, elapsed, sleep};
 
 /// After the heal, all nodes agree and serve within this, virtual time.
 const CONVERGES_WITHIN: Duration = Duration::from_secs(10);
 /// How often convergence is looked for.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The exit code of the test harness after a panic.
 const EXIT_PANICKED: i32 = 101;
@@ -50,8 +50,8 @@ pub fn run(seed: u64, plan: impl FnOnce(&World) -> Swarm) -> Report {
     let swarm = plan(&world);
     let mut runtime = SimRuntime::with_seed(seed);
     SEED.set(seed);
-    keep_panics();
-    let lived = catch_unwind(AssertUnwindSafe(|| runtime.block_on(live(Cluster::new(world.clone(), swarm)))));
+    capture_panics();
+    let lived = catch_unwind(AssertUnwindSafe(|| runtime.block_on(simulate(Cluster::new(world.clone(), swarm)))));
     let (acknowledged, virtual_time) = lived.unwrap_or_default();
     let mut violations = world.violations();
     let panics = PANICS.with_borrow_mut(std::mem::take);
@@ -74,7 +74,7 @@ thread_local! {
     static SEED: Cell<u64> = const { Cell::new(0) };
 }
 
-fn keep_panics() {
+fn capture_panics() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let usual = std::panic::take_hook();
@@ -92,8 +92,8 @@ fn keep_panics() {
     PANICS.with_borrow_mut(Vec::clear);
 }
 
-async fn live(cluster: Cluster) -> (usize, Duration) {
-    let workload = Shop::new(cluster.clone());
+async fn simulate(cluster: Cluster) -> (usize, Duration) {
+    let workload = Workload::new(cluster.clone());
     cluster.initialize().await;
     SimRuntime::spawn(cluster.clone().sample());
     workload.open().await;
@@ -103,9 +103,9 @@ async fn live(cluster: Cluster) -> (usize, Duration) {
         SimRuntime::spawn(workload.clone().serve(until));
     }
     let replacing = members::replacing(&cluster);
-    schedule::hurt(cluster.clone(), until).await;
+    schedule::inject_faults(cluster.clone(), until).await;
     while elapsed() < until && !cluster.world.is_violated() {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 
     if !cluster.world.is_violated() {
@@ -118,7 +118,7 @@ async fn live(cluster: Cluster) -> (usize, Duration) {
 
 /// Checks after the heal that the cluster serves, every unknown outcome is resolved, and all
 /// replicas agree with each other and with the oracle.
-async fn settle(cluster: &Cluster, workload: &Shop) {
+async fn settle(cluster: &Cluster, workload: &Workload) {
     let deadline = elapsed() + CONVERGES_WITHIN;
     for node_id in cluster.members() {
         let fresh = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
@@ -127,7 +127,7 @@ async fn settle(cluster: &Cluster, workload: &Shop) {
             if cluster.world.is_violated() || is_over(cluster, deadline, "NotServing", node_id) {
                 return;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
     // Wait for the clients' calls in flight, after which the state no longer changes.
@@ -135,10 +135,10 @@ async fn settle(cluster: &Cluster, workload: &Shop) {
         if cluster.world.is_violated() || is_over(cluster, deadline, "StillInFlight", 0) {
             return;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
     for command in workload.oracle.unknowns() {
-        if workload.insist(command.clone()).await.is_none() {
+        if workload.call_with_retries(command.clone()).await.is_none() {
             cluster.world.violate("StaysUnknown", format!("{command:?}"));
             return;
         }
@@ -147,7 +147,7 @@ async fn settle(cluster: &Cluster, workload: &Shop) {
         if cluster.world.is_violated() || is_over(cluster, deadline, "NotConverged", 0) {
             return;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
     scan(cluster, workload);
 }
@@ -178,7 +178,7 @@ fn has_converged(cluster: &Cluster) -> bool {
 }
 
 /// Every replica, record by record.
-fn scan(cluster: &Cluster, workload: &Shop) {
+fn scan(cluster: &Cluster, workload: &Workload) {
     let members = cluster.members();
     let first = cluster.ledger(members[0]).contents();
     for node_id in members.iter().copied() {

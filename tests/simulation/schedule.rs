@@ -12,7 +12,7 @@ use rand::seq::IndexedRandom;
 use crate::cluster::Cluster;
 use crate::net::{Cut, Direction};
 use crate::swarm::FaultKind;
-use crate::world::{Dice, elapsed, sleep};
+use crate::world::{RngStream, elapsed, sleep};
 
 /// How long a node stays down, microseconds: at once, or longer than a lease.
 const DOWN_AT_ONCE: (u64, u64) = (100, 5_000);
@@ -29,17 +29,17 @@ const CLOCK_JUMP_MS: i64 = 3_600_000;
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Injects faults until `until`.
-pub async fn hurt(cluster: Cluster, until: Duration) {
+pub async fn inject_faults(cluster: Cluster, until: Duration) {
     let schedule = cluster.swarm.schedule.clone();
     while elapsed() < until && !cluster.world.is_violated() {
-        sleep(cluster.world.micros(Dice::Schedule, schedule.pause)).await;
-        let kind = cluster.world.draw(Dice::Schedule, |rng| schedule.kinds.choose(rng).copied());
+        sleep(cluster.world.micros(RngStream::Schedule, schedule.pause)).await;
+        let kind = cluster.world.draw(RngStream::Schedule, |rng| schedule.kinds.choose(rng).copied());
         let Some(kind) = kind else { return };
-        inflict(&cluster, kind);
+        inject(&cluster, kind);
     }
 }
 
-fn inflict(cluster: &Cluster, kind: FaultKind) {
+fn inject(cluster: &Cluster, kind: FaultKind) {
     let members = cluster.members();
     let anyone = pick(cluster, &members);
     let leader = cluster.leader().unwrap_or(anyone);
@@ -52,7 +52,7 @@ fn inflict(cluster: &Cluster, kind: FaultKind) {
         FaultKind::CrashAll => crash(cluster, &members),
         FaultKind::Isolate => cut(cluster, towards(&members, anyone).union(&from(&members, anyone)).copied().collect()),
         FaultKind::Deafen => {
-            let hears = cluster.world.chance(Dice::Schedule, 500_000);
+            let hears = cluster.world.chance(RngStream::Schedule, 500_000);
             cut(cluster, if hears { from(&members, leader) } else { towards(&members, leader) });
         }
         FaultKind::CutOneWay => cut(cluster, BTreeSet::from([(leader, follower)])),
@@ -74,22 +74,23 @@ fn inflict(cluster: &Cluster, kind: FaultKind) {
             }
         }
         FaultKind::LowDisks => {
-            let low =
-                cluster.world.draw(Dice::Schedule, |rng| members.iter().copied().filter(|_| rng.random_bool(0.6)).collect());
-            lower(cluster, low);
+            let low = cluster
+                .world
+                .draw(RngStream::Schedule, |rng| members.iter().copied().filter(|_| rng.random_bool(0.6)).collect());
+            make_disks_low(cluster, low);
         }
         FaultKind::JumpClock => {
-            let offset_ms = cluster.world.draw(Dice::Schedule, |rng| rng.random_range(-CLOCK_JUMP_MS..=CLOCK_JUMP_MS));
+            let offset_ms = cluster.world.draw(RngStream::Schedule, |rng| rng.random_range(-CLOCK_JUMP_MS..=CLOCK_JUMP_MS));
             cluster.world.count("clock jumps");
             cluster.set_clock(cluster.swarm.schedule.wrong_clock, offset_ms);
         }
     }
 }
 
-fn lower(cluster: &Cluster, nodes: Vec<u64>) {
+fn make_disks_low(cluster: &Cluster, nodes: Vec<u64>) {
     cluster.world.count("times that disks were low");
     nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, true));
-    let lasts = cluster.world.micros(Dice::Schedule, LOW_LASTS);
+    let lasts = cluster.world.micros(RngStream::Schedule, LOW_LASTS);
     let cluster = cluster.clone();
     SimRuntime::spawn(async move {
         sleep(lasts).await;
@@ -98,7 +99,7 @@ fn lower(cluster: &Cluster, nodes: Vec<u64>) {
 }
 
 fn pick(cluster: &Cluster, nodes: &[u64]) -> u64 {
-    cluster.world.draw(Dice::Schedule, |rng| *nodes.choose(rng).expect("a cluster has nodes"))
+    cluster.world.draw(RngStream::Schedule, |rng| *nodes.choose(rng).expect("a cluster has nodes"))
 }
 
 fn from(members: &[u64], node_id: u64) -> BTreeSet<Direction> {
@@ -112,8 +113,8 @@ fn towards(members: &[u64], node_id: u64) -> BTreeSet<Direction> {
 fn crash(cluster: &Cluster, nodes: &[u64]) {
     for node_id in nodes.iter().copied() {
         cluster.crash(node_id);
-        let at_once = cluster.world.chance(Dice::Schedule, cluster.swarm.schedule.restart_at_once_chance);
-        let down = cluster.world.micros(Dice::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
+        let at_once = cluster.world.chance(RngStream::Schedule, cluster.swarm.schedule.restart_at_once_chance);
+        let down = cluster.world.micros(RngStream::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
         let cluster = cluster.clone();
         SimRuntime::spawn(async move {
             sleep(down).await;
@@ -123,10 +124,10 @@ fn crash(cluster: &Cluster, nodes: &[u64]) {
 }
 
 fn cut(cluster: &Cluster, directions: BTreeSet<Direction>) {
-    let is_refused = cluster.world.chance(Dice::Schedule, REFUSED_PPM);
+    let is_refused = cluster.world.chance(RngStream::Schedule, REFUSED_PPM);
     cluster.world.count("cuts");
     cluster.cut(&directions, if is_refused { Cut::Refused } else { Cut::BlackHole });
-    let lasts = cluster.world.micros(Dice::Schedule, CUT_LASTS);
+    let lasts = cluster.world.micros(RngStream::Schedule, CUT_LASTS);
     let cluster = cluster.clone();
     SimRuntime::spawn(async move {
         sleep(lasts).await;

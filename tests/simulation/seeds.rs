@@ -215,10 +215,10 @@ fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
 #[test]
 fn leader_restore_makes_replicas_diverge() {
     let without = Some(Safeguard::NoLeaderRestore);
-    let restored = first_violations(|world| Swarm { without, ..Swarm::leaders_back_at_once(world) });
+    let restored = first_violations(|world| Swarm { without, ..Swarm::fast_leader_restarts(world) });
     let is_divergence = |violation: &Violation| violation.name == "CommittedEntriesDiffer";
     assert!(restored.iter().any(is_divergence), "found only {restored:?}");
-    let plain = first_violations(Swarm::leaders_back_at_once);
+    let plain = first_violations(Swarm::fast_leader_restarts);
     assert!(plain.is_empty(), "the same schedule must hold without leader restore: {plain:?}");
 }
 

@@ -10,7 +10,7 @@ use rand::seq::IndexedRandom;
 use stampede::consensus::Safeguard;
 
 use crate::cluster::NODES;
-use crate::world::{Dice, World};
+use crate::world::{RngStream, World};
 
 /// Parts per million.
 pub type Ppm = u32;
@@ -125,16 +125,16 @@ impl Swarm {
     pub fn draw(world: &World) -> Self {
         let mut swarm = Self::drawn(world);
         // Drawn last, so that they do not shift the draws above for existing seeds.
-        swarm.schedule.wrong_clock = world.draw(Dice::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
-        swarm.replaces = world.draw(Dice::Swarm, |rng| rng.random_bool(0.4).then(|| NODES.choose(rng).copied()).flatten());
-        if world.draw(Dice::Swarm, |rng| rng.random_bool(0.3)) {
+        swarm.schedule.wrong_clock = world.draw(RngStream::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
+        swarm.replaces = world.draw(RngStream::Swarm, |rng| rng.random_bool(0.4).then(|| NODES.choose(rng).copied()).flatten());
+        if world.draw(RngStream::Swarm, |rng| rng.random_bool(0.3)) {
             swarm.schedule.kinds.push(FaultKind::LowDisks);
         }
         swarm
     }
 
     fn drawn(world: &World) -> Self {
-        world.draw(Dice::Swarm, |rng| {
+        world.draw(RngStream::Swarm, |rng| {
             let on = |rng: &mut rand_chacha::ChaCha8Rng, chance: f64| rng.random_bool(chance);
             let disk = DiskFaults {
                 sync: if on(rng, 0.5) { (100, 400) } else { (100, 6_000) },
@@ -196,7 +196,7 @@ impl Swarm {
 
     /// Leaders are killed under load, before their slow syncs finish, and restart before any
     /// follower times out.
-    pub fn leaders_back_at_once(world: &World) -> Self {
+    pub fn fast_leader_restarts(world: &World) -> Self {
         let mut swarm = Self::draw(world);
         swarm.disk = DiskFaults { sync: (2_000, 12_000), stall_chance: 0, torn_chance: 0, ..swarm.disk };
         swarm.network = swarm.network.calm();

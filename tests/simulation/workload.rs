@@ -22,7 +22,7 @@ use stampede::domain::{
 
 use crate::cluster::Cluster;
 use crate::oracle::{Answer, Oracle};
-use crate::world::{Dice, World, elapsed, sleep, trace};
+use crate::world::{RngStream, World, elapsed, sleep, trace};
 
 /// The statutory face value, in rupiah.
 const FACE_VALUE_IDR: u64 = 10_000;
@@ -43,7 +43,7 @@ const LATE: Duration = Duration::from_millis(700);
 
 /// Cheap to clone: clones share everything.
 #[derive(Clone)]
-pub struct Shop {
+pub struct Workload {
     cluster: Cluster,
     world: World,
     pub oracle: Oracle,
@@ -79,7 +79,7 @@ const INTENTS: [(Intent, u32); 10] = [
     (Intent::PayAndRace, 6),
 ];
 
-impl Shop {
+impl Workload {
     pub fn new(cluster: Cluster) -> Self {
         let world = cluster.world.clone();
         let terms = |code, capacity| {
@@ -98,7 +98,7 @@ impl Shop {
         for terms in self.series.iter() {
             let mut is_open = false;
             while !is_open && !self.world.is_violated() {
-                is_open = self.insist(Command::OpenSeries(terms.clone())).await.is_some();
+                is_open = self.call_with_retries(Command::OpenSeries(terms.clone())).await.is_some();
             }
         }
     }
@@ -106,15 +106,15 @@ impl Shop {
     /// One buyer after the other, until `until`.
     pub async fn serve(self, until: Duration) {
         while elapsed() < until && !self.world.is_violated() {
-            sleep(self.world.micros(Dice::Workload, self.cluster.swarm.think)).await;
+            sleep(self.world.micros(RngStream::Workload, self.cluster.swarm.think)).await;
             self.buy().await;
         }
     }
 
     async fn buy(&self) {
-        let order = OrderId::from_bytes(self.world.draw(Dice::Workload, |rng| rng.random()));
+        let order = OrderId::from_bytes(self.world.draw(RngStream::Workload, |rng| rng.random()));
         let series = self.series[usize::from(self.one_in(5))].code();
-        let quantity = self.world.draw(Dice::Workload, |rng| rng.random_range(1..=5));
+        let quantity = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=5));
         let place = |quantity| Command::PlaceOrder {
             order,
             account: AccountId::new("portal-1").expect("plain"),
@@ -126,14 +126,14 @@ impl Shop {
             // accepted.
             let workload = self.clone();
             let other = place(quantity + 1);
-            SimRuntime::spawn(async move { workload.insist(other).await });
+            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
         }
-        let placed = self.insist(place(quantity)).await;
+        let placed = self.call_with_retries(place(quantity)).await;
         if self.one_in(3) {
             self.read(order).await;
         }
         if self.one_in(10) {
-            self.insist(place(quantity)).await;
+            self.call_with_retries(place(quantity)).await;
         }
         if placed.is_some_and(|reply| matches!(reply.outcome, Outcome::Refused(_))) && !self.one_in(8) {
             return;
@@ -158,11 +158,11 @@ impl Shop {
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Cancel => {
-                self.insist(Command::CancelOrder { order }).await;
+                self.call_with_retries(Command::CancelOrder { order }).await;
             }
             Intent::CancelAndPay => {
                 let workload = self.clone();
-                SimRuntime::spawn(async move { workload.insist(Command::CancelOrder { order }).await });
+                SimRuntime::spawn(async move { workload.call_with_retries(Command::CancelOrder { order }).await });
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
@@ -197,20 +197,20 @@ impl Shop {
         if self.one_in(25) {
             let workload = self.clone();
             let other = notice(amount_idr + FACE_VALUE_IDR);
-            SimRuntime::spawn(async move { workload.insist(other).await });
+            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
         }
-        let repeats = self.world.draw(Dice::Workload, |rng| rng.random_range(0..3));
+        let repeats = self.world.draw(RngStream::Workload, |rng| rng.random_range(0..3));
         for _ in 0..repeats {
             let (workload, again) = (self.clone(), notice(amount_idr));
             SimRuntime::spawn(async move {
-                sleep(workload.world.micros(Dice::Workload, NOTICE_DELAY)).await;
-                workload.insist(again).await
+                sleep(workload.world.micros(RngStream::Workload, NOTICE_DELAY)).await;
+                workload.call_with_retries(again).await
             });
         }
-        let reply = self.insist(notice(amount_idr)).await;
+        let reply = self.call_with_retries(notice(amount_idr)).await;
         let outcome = reply.map(|reply| reply.outcome);
         if matches!(&outcome, Some(Outcome::PaymentRecorded(outcome)) if !matches!(outcome, PaymentOutcome::Applied(_))) {
-            self.pay_back(payment, amount_idr).await;
+            self.settle_refund(payment, amount_idr).await;
         }
     }
 
@@ -218,27 +218,27 @@ impl Shop {
         if self.one_in(12) {
             self.change_policy().await;
         }
-        let reply = self.insist(Command::VoidOrder { order }).await;
+        let reply = self.call_with_retries(Command::VoidOrder { order }).await;
         if let Some(Reply { outcome: Outcome::OrderVoided { refund }, .. }) = reply {
-            self.pay_back(payment_of(order, "p"), refund.as_idr()).await;
+            self.settle_refund(payment_of(order, "p"), refund.as_idr()).await;
         }
     }
 
     /// A document or two, and one of them again.
     async fn stamp(&self, order: OrderId) {
-        let documents = self.world.draw(Dice::Workload, |rng| rng.random_range(1..=6));
+        let documents = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=6));
         for number in 0..documents {
             let document = DocumentDigest::from_bytes([number; 32]);
-            self.insist(Command::StampDocument { order, document }).await;
+            self.call_with_retries(Command::StampDocument { order, document }).await;
         }
         if self.one_in(2) {
-            self.insist(Command::StampDocument { order, document: DocumentDigest::from_bytes([0; 32]) }).await;
+            self.call_with_retries(Command::StampDocument { order, document: DocumentDigest::from_bytes([0; 32]) }).await;
         }
     }
 
     /// Every second refund is paid out; now and then two clerks do it at once, or one is wrong
     /// about the amount.
-    async fn pay_back(&self, payment: PaymentName, amount_idr: u64) {
+    async fn settle_refund(&self, payment: PaymentName, amount_idr: u64) {
         if self.one_in(2) {
             return;
         }
@@ -249,30 +249,31 @@ impl Shop {
         };
         if self.one_in(8) {
             let (workload, other) = (self.clone(), settle("t2", amount_idr));
-            SimRuntime::spawn(async move { workload.insist(other).await });
+            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
         }
         if self.one_in(8) {
-            self.insist(settle("t1", amount_idr + 1)).await;
+            self.call_with_retries(settle("t1", amount_idr + 1)).await;
         }
-        self.insist(settle("t1", amount_idr)).await;
+        self.call_with_retries(settle("t1", amount_idr)).await;
     }
 
     async fn change_policy(&self) {
-        let (version, percent) = self.world.draw(Dice::Workload, |rng| (rng.random_range(1..=3), rng.random_range(1..=100)));
+        let (version, percent) =
+            self.world.draw(RngStream::Workload, |rng| (rng.random_range(1..=3), rng.random_range(1..=100)));
         let terms = PolicyTerms::new(version, percent, 2_000).expect("in range");
-        self.insist(Command::SetPolicy(terms)).await;
+        self.call_with_retries(Command::SetPolicy(terms)).await;
     }
 
     /// Retries the request on random members until one replies or the attempts run out.
-    pub async fn insist(&self, command: Command) -> Option<Reply> {
+    pub async fn call_with_retries(&self, command: Command) -> Option<Reply> {
         for _ in 0..TRIES_MAX {
-            let node_id = self.a_member();
-            let timeout = self.world.micros(Dice::Workload, TIMEOUT);
+            let node_id = self.random_member();
+            let timeout = self.world.micros(RngStream::Workload, TIMEOUT);
             let answers = self.call(node_id, vec![command.clone()], timeout).await;
             if let [Answer::Replied(reply)] = answers.as_slice() {
                 return Some(reply.clone());
             }
-            sleep(self.world.micros(Dice::Workload, TRY_AGAIN_AFTER)).await;
+            sleep(self.world.micros(RngStream::Workload, TRY_AGAIN_AFTER)).await;
         }
         None
     }
@@ -315,11 +316,11 @@ impl Shop {
 
     async fn submit(&self, node_id: u64, commands: &[Command], within: Duration) -> Vec<Answer> {
         let all = |answer| vec![answer; commands.len()];
-        sleep(self.world.micros(Dice::Workload, ACCESS_DELAY)).await;
+        sleep(self.world.micros(RngStream::Workload, ACCESS_DELAY)).await;
         let Some((node, life)) = self.cluster.node(node_id) else { return all(Answer::NotDone) };
         let submitted = node.submit(commands.to_vec(), within).await;
-        sleep(self.world.micros(Dice::Workload, ACCESS_DELAY)).await;
-        if !self.cluster.lives(node_id, life) {
+        sleep(self.world.micros(RngStream::Workload, ACCESS_DELAY)).await;
+        if !self.cluster.is_alive(node_id, life) {
             return all(Answer::Unknown);
         }
         match submitted {
@@ -331,7 +332,7 @@ impl Shop {
             }
             Err(SubmitError::Retry { reason, .. }) => {
                 if reason == RetryReason::DiskLow {
-                    self.refused_for_room(commands);
+                    self.check_disk_low_rejection(commands);
                 }
                 all(Answer::NotDone)
             }
@@ -340,7 +341,7 @@ impl Shop {
     }
 
     /// Checks that low disk space rejects only new orders, and none that comes with a payment.
-    fn refused_for_room(&self, commands: &[Command]) {
+    fn check_disk_low_rejection(&self, commands: &[Command]) {
         self.world.count("calls refused for low disk space");
         let places = commands.iter().any(|command| matches!(command, Command::PlaceOrder { .. }));
         let pays = commands.iter().any(|command| matches!(command, Command::RecordPayment { .. }));
@@ -350,13 +351,13 @@ impl Shop {
     }
 
     async fn read(&self, order: OrderId) {
-        let node_id = self.a_member();
-        let timeout = self.world.micros(Dice::Workload, TIMEOUT);
-        sleep(self.world.micros(Dice::Workload, ACCESS_DELAY)).await;
+        let node_id = self.random_member();
+        let timeout = self.world.micros(RngStream::Workload, TIMEOUT);
+        sleep(self.world.micros(RngStream::Workload, ACCESS_DELAY)).await;
         let Some((node, life)) = self.cluster.node(node_id) else { return };
         let floor = self.oracle.invoke(&[]);
         let Ok(read) = node.read(Consistency::Linearizable, timeout).await else { return };
-        if !self.cluster.lives(node_id, life) {
+        if !self.cluster.is_alive(node_id, life) {
             return;
         }
         self.world.count("reads");
@@ -368,18 +369,18 @@ impl Shop {
     }
 
     /// Picks a random member; clients do not call a removed node.
-    fn a_member(&self) -> u64 {
+    fn random_member(&self) -> u64 {
         let members = self.cluster.members();
-        members[self.world.draw(Dice::Workload, |rng| rng.random_range(0..members.len()))]
+        members[self.world.draw(RngStream::Workload, |rng| rng.random_range(0..members.len()))]
     }
 
     fn one_in(&self, n: u32) -> bool {
-        self.world.draw(Dice::Workload, |rng| rng.random_range(0..n)) == 0
+        self.world.draw(RngStream::Workload, |rng| rng.random_range(0..n)) == 0
     }
 
     fn intent(&self) -> Intent {
         let whole = INTENTS.iter().map(|(_, weight)| weight).sum();
-        let mut drawn: u32 = self.world.draw(Dice::Workload, |rng| rng.random_range(0..whole));
+        let mut drawn: u32 = self.world.draw(RngStream::Workload, |rng| rng.random_range(0..whole));
         for (intent, weight) in INTENTS {
             if drawn < weight {
                 return intent;

@@ -23,7 +23,7 @@ const UNIX_MS_AT_START: u64 = 1_725_498_000_000;
 /// Independent random streams, so that a change in the network's draws does not shift the crash
 /// schedule.
 #[derive(Debug, Clone, Copy)]
-pub enum Dice {
+pub enum RngStream {
     Swarm,
     Disk,
     Network,
@@ -31,10 +31,10 @@ pub enum Dice {
     Workload,
 }
 
-const DICE_KINDS: usize = 5;
+const RNG_STREAMS: usize = 5;
 
 struct Inner {
-    streams: [ChaCha8Rng; DICE_KINDS],
+    streams: [ChaCha8Rng; RNG_STREAMS],
     trace: blake3::Hasher,
     trace_lines: u64,
     tail: VecDeque<String>,
@@ -81,17 +81,17 @@ impl World {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn draw<T>(&self, stream: Dice, from: impl FnOnce(&mut ChaCha8Rng) -> T) -> T {
+    pub fn draw<T>(&self, stream: RngStream, from: impl FnOnce(&mut ChaCha8Rng) -> T) -> T {
         from(&mut self.lock().streams[stream as usize])
     }
 
     /// True with this chance, in parts of a million.
-    pub fn chance(&self, stream: Dice, ppm: u32) -> bool {
+    pub fn chance(&self, stream: RngStream, ppm: u32) -> bool {
         self.draw(stream, |rng| rng.random_range(0..1_000_000u32) < ppm)
     }
 
     /// Microseconds between the two, uniformly.
-    pub fn micros(&self, stream: Dice, (least, most): (u64, u64)) -> Duration {
+    pub fn micros(&self, stream: RngStream, (least, most): (u64, u64)) -> Duration {
         Duration::from_micros(self.draw(stream, |rng| rng.random_range(least..=most)))
     }
 

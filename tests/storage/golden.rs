@@ -11,9 +11,9 @@ use stampede::domain::{
 };
 use stampede::proto::storage::{AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
-use stampede::storage::cluster::{Admitted, ClusterOutcome, ClusterRefusal, Token};
+use stampede::storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
 use stampede::storage::{
-    AuditName, ClusterCommand, ClusterState, CommandBatch, DataDir, EntryBody, LedgerMeta, StateDigest, StorageError, codec,
+    AuditHash, ClusterCommand, ClusterState, CommandBatch, DataDir, EntryBody, LedgerMeta, StateDigest, StorageError, codec,
     keys,
 };
 
@@ -180,7 +180,7 @@ fn meta() -> LedgerMeta {
         applied: Some(position(12)),
         membership: Some(membership),
         digest: StateDigest([1, 2, 3, u64::MAX]),
-        audit_head: AuditName([9; 32]),
+        audit_head: AuditHash([9; 32]),
         cluster: ClusterState::default(),
     }
 }
@@ -188,7 +188,7 @@ fn meta() -> LedgerMeta {
 /// The state of a changed cluster: one unused token, one used, and one whose node is a member.
 fn changed_meta() -> LedgerMeta {
     let token = |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
-    let admitted = |node_id, was_member| Some(Admitted { joiner: [4; 16], node_id, was_member });
+    let admitted = |node_id, was_member| Some(AdmittedNode { joiner: [4; 16], node_id, was_member });
     let tokens = [([1; 16], token(None)), ([2; 16], token(admitted(7, false))), ([5; 16], token(admitted(6, true)))];
     LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into() }, ..meta() }
 }
@@ -238,7 +238,7 @@ fn bodies() -> Vec<(&'static str, EntryBody)> {
 }
 
 fn audit_record(body: AuditBody) -> AuditRecord {
-    AuditRecord { position: position(12), previous: AuditName([8; 32]), ledger_time: LedgerTime(1_725_000_000_500), body }
+    AuditRecord { position: position(12), previous: AuditHash([8; 32]), ledger_time: LedgerTime(1_725_000_000_500), body }
 }
 
 /// One command with each outcome that a command can have.
@@ -316,7 +316,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut digest = StateDigest::default();
     digest.add(&keys::series(series_code(1)), &codec::encode_series(&series()));
     all.push(("digest of the series alone", digest.to_bytes().to_vec()));
-    digest.replace_audit_head(AuditName::GENESIS, AuditName([9; 32]));
+    digest.replace_audit_head(AuditHash::GENESIS, AuditHash([9; 32]));
     all.push(("digest of the series and an audit head", digest.to_bytes().to_vec()));
     all.extend(files());
     all

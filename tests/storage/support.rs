@@ -10,8 +10,8 @@ use stampede::domain::{
     PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use stampede::storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, Due, EntryBody, LedgerMeta, LedgerStore, LogPosition, LogRecord, LogStore,
-    LogWrite, Membership, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec,
+    ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore, LogPosition, LogRecord,
+    LogStore, LogWrite, Membership, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec,
 };
 
 /// Small and seeded: the entries of a seed are the same on every machine.
@@ -172,7 +172,7 @@ pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
 /// Checks the totals of refunds due against the refund records.
 pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     let view = ledger.view();
-    let mut expected: BTreeMap<RefundReason, Due> = RefundReason::ALL.map(|reason| (reason, Due::default())).into();
+    let mut expected: BTreeMap<RefundReason, DueTotal> = RefundReason::ALL.map(|reason| (reason, DueTotal::default())).into();
     for refund in view.refunds_due(None, usize::MAX).unwrap() {
         let due = expected.get_mut(&refund.reason).unwrap();
         due.refunds += 1;

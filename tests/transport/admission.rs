@@ -112,7 +112,7 @@ fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static st
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {
-            // None is held longer than `limits::CALL_BODY_WITHIN`.
+            // None is held longer than `limits::CALL_BODY_TIMEOUT`.
             loop {
                 std::future::poll_fn(|context| connection.poll_ready(context)).await.unwrap();
                 let _ = connection.call(withheld(method, bytes)).await;

@@ -41,7 +41,7 @@ fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundReques
     SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.into() }
 }
 
-fn told(status: &Status) -> (Code, String, String) {
+fn code_reason_effect(status: &Status) -> (Code, String, String) {
     (status.code(), info(status).reason, effect(status))
 }
 
@@ -75,9 +75,9 @@ async fn stamping_is_idempotent_and_verifiable() {
 
     node.client.stamp_document(stamp(1, 8)).await.unwrap();
     let exhausted = node.client.stamp_document(stamp(1, 9)).await.unwrap_err();
-    assert_eq!(told(&exhausted), refused(Code::FailedPrecondition, "ORDER_EXHAUSTED"));
+    assert_eq!(code_reason_effect(&exhausted), refused(Code::FailedPrecondition, "ORDER_EXHAUSTED"));
     let used = node.client.void_order(void(1)).await.unwrap_err();
-    assert_eq!(told(&used), refused(Code::FailedPrecondition, "ORDER_STAMPED"));
+    assert_eq!(code_reason_effect(&used), refused(Code::FailedPrecondition, "ORDER_STAMPED"));
     let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
     assert_eq!(node.client.get_order(get).await.unwrap().into_inner().order.unwrap().stamped, 2);
     node.stop().await;
@@ -96,9 +96,9 @@ async fn void_creates_refund_due_and_voids_codes() {
     assert_eq!((verified.status(), verified.order_id), (v1::SerialStatus::Voided, id(1)));
     assert!(verified.voided_at_ms >= verified.issued_at_ms && verified.issued_at_ms > 0);
     let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap_err();
-    assert_eq!(told(&stamped), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
+    assert_eq!(code_reason_effect(&stamped), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
     let cancelled = node.client.cancel_order(v1::CancelOrderRequest { order_id: id(1) }).await.unwrap_err();
-    assert_eq!(told(&cancelled), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
+    assert_eq!(code_reason_effect(&cancelled), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
     assert_eq!(pay(&mut node, "p-9", 1, 20_000).await.outcome(), v1::PaymentOutcome::RefundDueOrderVoided);
 
     let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
@@ -151,7 +151,7 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
         (settle("p-8", 1, "t-1"), refused(Code::NotFound, "REFUND_UNKNOWN")),
     ];
     for (request, expected) in rows {
-        assert_eq!(told(&node.admin.settle_refund(request).await.unwrap_err()), expected);
+        assert_eq!(code_reason_effect(&node.admin.settle_refund(request).await.unwrap_err()), expected);
     }
     let left = page(&mut node, String::new()).await.refunds;
     assert_eq!(left[0].payment.clone().unwrap().payment_id, "p-2", "what is settled is not due");
@@ -172,10 +172,10 @@ async fn policy_is_set_once_per_version() {
     assert_eq!((set.receipt.unwrap().replayed, again.receipt.unwrap().replayed), (false, true));
     assert_eq!(in_force(&mut node).await, (1, 50, 60_000, true));
     let reused = node.admin.set_policy(policy(1, 60)).await.unwrap_err();
-    assert_eq!(told(&reused), refused(Code::AlreadyExists, "POLICY_VERSION_REUSED"));
+    assert_eq!(code_reason_effect(&reused), refused(Code::AlreadyExists, "POLICY_VERSION_REUSED"));
     assert_eq!(info(&reused).metadata["field"], "void_refund_percent");
     let skipped = node.admin.set_policy(policy(3, 60)).await.unwrap_err();
-    assert_eq!(told(&skipped), refused(Code::FailedPrecondition, "POLICY_VERSION_SKIPPED"));
+    assert_eq!(code_reason_effect(&skipped), refused(Code::FailedPrecondition, "POLICY_VERSION_SKIPPED"));
     buy(&mut node, 1).await;
     assert_eq!(node.client.void_order(void(1)).await.unwrap().into_inner().refund_idr, 10_000);
     node.stop().await;
@@ -218,8 +218,8 @@ async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     let (account_id, series_code) = ("portal-1".into(), "AAA".into());
     node.client.place_order(v1::PlaceOrderRequest { order_id: id(1), account_id, series_code, quantity: 1 }).await.unwrap();
     let not_issued = refused(Code::FailedPrecondition, "ORDER_NOT_ISSUED");
-    assert_eq!(told(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()), not_issued);
-    assert_eq!(told(&node.client.void_order(void(1)).await.unwrap_err()), not_issued);
+    assert_eq!(code_reason_effect(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()), not_issued);
+    assert_eq!(code_reason_effect(&node.client.void_order(void(1)).await.unwrap_err()), not_issued);
     buy(&mut node, 2).await;
     let shortest = SetPolicyRequest { version: 1, void_refund_percent: 50, void_window_ms: 1_000 };
     node.admin.set_policy(shortest).await.unwrap();
@@ -230,6 +230,6 @@ async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
         pay(&mut node, "stray", 9, 1).await;
     }
     let late = node.client.void_order(void(2)).await.unwrap_err();
-    assert_eq!(told(&late), refused(Code::FailedPrecondition, "VOID_WINDOW_CLOSED"));
+    assert_eq!(code_reason_effect(&late), refused(Code::FailedPrecondition, "VOID_WINDOW_CLOSED"));
     node.stop().await;
 }

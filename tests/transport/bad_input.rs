@@ -154,18 +154,18 @@ async fn bad_input_names_field_and_limit_and_changes_nothing() {
 #[tokio::test]
 async fn unknown_series_is_refused_and_only_advances_the_clock() {
     let mut node = start_with_series().await;
-    let before = held(&mut node).await;
+    let before = ledger_contents(&mut node).await;
     let unknown = v1::PlaceOrderRequest { series_code: "ZZZ".into(), ..order() };
     let status = node.client.place_order(unknown).await.unwrap_err();
     assert_eq!((status.code(), info(&status).reason.as_str()), (Code::NotFound, "SERIES_UNKNOWN"));
     assert_eq!(effect(&status), "none");
     assert!(info(&status).metadata.contains_key("log_index"), "a refusal says where it was refused");
-    assert_eq!(held(&mut node).await, before);
+    assert_eq!(ledger_contents(&mut node).await, before);
     node.stop().await;
 }
 
 /// Totals and series, without the ledger's clock.
-async fn held(node: &mut TestNode) -> (Totals, Vec<Series>) {
+async fn ledger_contents(node: &mut TestNode) -> (Totals, Vec<Series>) {
     let series = node.admin.list_series(ListSeriesRequest {}).await.unwrap().into_inner().series;
     let totals = node.status_when(|_| true).await.totals.expect("the ledger can be read");
     (Totals { ledger_time_ms: 0, ..totals }, series)

@@ -15,10 +15,10 @@ use tokio::task::JoinHandle;
 use tonic::Code;
 
 use crate::gateways::{ORDER, TRANSACTION, midtrans, midtrans_notice, paid, payment, place, recorded};
-use crate::support::{NEW_KEY, OLD_KEY, TestNode, secrets, start_with_series_taking};
+use crate::support::{NEW_KEY, OLD_KEY, TestNode, secrets, start_with_series_and_gateways};
 
 #[derive(Clone)]
-enum Says {
+enum MockResponse {
     /// Returns this status for every charge to a request with the new key.
     Status(Value),
     /// The same, but the old key belongs to another account.
@@ -30,7 +30,7 @@ enum Says {
 
 /// Midtrans' API, as a node sees it behind its proxy.
 struct Midtrans {
-    says: Arc<Mutex<Says>>,
+    says: Arc<Mutex<MockResponse>>,
     /// Paths and credentials.
     asked: Arc<Mutex<Vec<(String, String)>>>,
     served: JoinHandle<()>,
@@ -42,7 +42,7 @@ impl Drop for Midtrans {
     }
 }
 
-type Shared = (Arc<Mutex<Says>>, Arc<Mutex<Vec<(String, String)>>>);
+type Shared = (Arc<Mutex<MockResponse>>, Arc<Mutex<Vec<(String, String)>>>);
 
 async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMap) -> (StatusCode, Json<Value>) {
     let given = headers["authorization"].to_str().unwrap().to_owned();
@@ -51,11 +51,11 @@ async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMa
     let says = says.lock().unwrap().clone();
     match says {
         // Midtrans reports its own code only in the body.
-        Says::Status(_) if !is_known => (StatusCode::OK, Json(code("401"))),
-        Says::OfANewAccount(_) if !is_known => (StatusCode::OK, Json(code("404"))),
-        Says::Status(status) | Says::OfANewAccount(status) => (StatusCode::OK, Json(status)),
-        Says::Failure(status) => (status, Json(json!({}))),
-        Says::Nothing => pending().await,
+        MockResponse::Status(_) if !is_known => (StatusCode::OK, Json(code("401"))),
+        MockResponse::OfANewAccount(_) if !is_known => (StatusCode::OK, Json(code("404"))),
+        MockResponse::Status(status) | MockResponse::OfANewAccount(status) => (StatusCode::OK, Json(status)),
+        MockResponse::Failure(status) => (status, Json(json!({}))),
+        MockResponse::Nothing => pending().await,
     }
 }
 
@@ -68,21 +68,21 @@ fn basic(key: &str) -> String {
     format!("Basic {}", BASE64_STANDARD.encode(format!("{key}:")))
 }
 
-fn status(transaction_status: &str, status_code: &str) -> Says {
-    Says::Status(json!({
+fn status(transaction_status: &str, status_code: &str) -> MockResponse {
+    MockResponse::Status(json!({
         "order_id": ORDER, "gross_amount": "20000.00", "status_code": status_code, "transaction_status": transaction_status,
         "fraud_status": "accept", "currency": "IDR", "payment_type": "credit_card",
     }))
 }
 
 /// Starts a mock Midtrans and a node with an order that awaits payment.
-async fn start(says: Says) -> (TestNode, Midtrans) {
+async fn start(says: MockResponse) -> (TestNode, Midtrans) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (says, asked) = (Arc::new(Mutex::new(says)), Arc::default());
     let router = Router::new().fallback(answer).with_state((Arc::clone(&says), Arc::clone(&asked)));
     let served = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-    let mut node = start_with_series_taking(Gateways { secrets: secrets(), midtrans_status: Some(address) }).await;
+    let mut node = start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status: Some(address) }).await;
     place(&mut node, ORDER).await;
     (node, Midtrans { says, asked, served })
 }
@@ -129,10 +129,10 @@ async fn unconfirmed_notification_pays_nothing() {
     let (mut node, asked) = start(status("authorize", "200")).await;
     let told = || paid(ORDER, "20000.00");
     let mut other_amount = status("settlement", "200");
-    if let Says::Status(status) = &mut other_amount {
+    if let MockResponse::Status(status) = &mut other_amount {
         status["gross_amount"] = json!("10000.00");
     }
-    for says in [status("authorize", "200"), status("pending", "201"), other_amount, Says::Status(code("404"))] {
+    for says in [status("authorize", "200"), status("pending", "201"), other_amount, MockResponse::Status(code("404"))] {
         *asked.says.lock().unwrap() = says;
         assert_eq!(midtrans(&node, told()).await, (422, "unknown".to_owned()), "it is resent and needs review");
     }
@@ -144,7 +144,7 @@ async fn unconfirmed_notification_pays_nothing() {
 
 #[tokio::test]
 async fn partial_reversal_is_not_dropped() {
-    let (mut node, asked) = start(Says::Nothing).await;
+    let (mut node, asked) = start(MockResponse::Nothing).await;
     for word in ["partial_refund", "partial_chargeback"] {
         *asked.says.lock().unwrap() = status(word, "200");
         assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (422, "unknown".to_owned()), "{word}");
@@ -157,11 +157,14 @@ async fn partial_reversal_is_not_dropped() {
 async fn recorded_payment_is_replayed_without_confirmation() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
-    let Says::Status(mut other_amount) = status("settlement", "200") else { unreachable!() };
+    let MockResponse::Status(mut other_amount) = status("settlement", "200") else { unreachable!() };
     other_amount["gross_amount"] = json!("10000.00");
-    for says in
-        [Says::Status(code("404")), status("pending", "201"), Says::Status(other_amount), status("partial_refund", "200")]
-    {
+    for says in [
+        MockResponse::Status(code("404")),
+        status("pending", "201"),
+        MockResponse::Status(other_amount),
+        status("partial_refund", "200"),
+    ] {
         *asked.says.lock().unwrap() = says;
         assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()));
     }
@@ -170,19 +173,19 @@ async fn recorded_payment_is_replayed_without_confirmation() {
 
 #[tokio::test]
 async fn get_status_failure_yields_503() {
-    let (mut node, asked) = start(Says::Nothing).await;
+    let (mut node, asked) = start(MockResponse::Nothing).await;
     let cases = [
-        Says::Nothing,
-        Says::Failure(StatusCode::BAD_GATEWAY),
-        Says::Failure(StatusCode::UNAUTHORIZED),
-        Says::Failure(StatusCode::FOUND),
+        MockResponse::Nothing,
+        MockResponse::Failure(StatusCode::BAD_GATEWAY),
+        MockResponse::Failure(StatusCode::UNAUTHORIZED),
+        MockResponse::Failure(StatusCode::FOUND),
         // From a proxy without a route.
-        Says::Failure(StatusCode::NOT_FOUND),
+        MockResponse::Failure(StatusCode::NOT_FOUND),
         // None of the active keys is accepted.
-        Says::Status(code("401")),
-        Says::Status(code("429")),
-        Says::Status(code("500")),
-        Says::Status(json!({ "order_id": "another", "gross_amount": "20000.00", "status_code": "200",
+        MockResponse::Status(code("401")),
+        MockResponse::Status(code("429")),
+        MockResponse::Status(code("500")),
+        MockResponse::Status(json!({ "order_id": "another", "gross_amount": "20000.00", "status_code": "200",
                              "transaction_status": "settlement" })),
     ];
     let count = cases.len() as u64;
@@ -201,8 +204,8 @@ async fn get_status_failure_yields_503() {
 
 #[tokio::test]
 async fn charge_unknown_to_old_account_is_queried_with_new_key() {
-    let Says::Status(settled) = status("settlement", "200") else { unreachable!() };
-    let (node, asked) = start(Says::OfANewAccount(settled)).await;
+    let MockResponse::Status(settled) = status("settlement", "200") else { unreachable!() };
+    let (node, asked) = start(MockResponse::OfANewAccount(settled)).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     assert_eq!(asked.asked.lock().unwrap().len(), 2);
     node.stop().await;
@@ -210,11 +213,11 @@ async fn charge_unknown_to_old_account_is_queried_with_new_key() {
 
 #[tokio::test]
 async fn charge_matches_by_transaction_id_if_order_id_differs() {
-    let (node, asked) = start(Says::Nothing).await;
-    let Says::Status(mut settled) = status("settlement", "200") else { unreachable!() };
+    let (node, asked) = start(MockResponse::Nothing).await;
+    let MockResponse::Status(mut settled) = status("settlement", "200") else { unreachable!() };
     settled["order_id"] = json!("of another form");
     settled["transaction_id"] = json!(TRANSACTION);
-    *asked.says.lock().unwrap() = Says::Status(settled);
+    *asked.says.lock().unwrap() = MockResponse::Status(settled);
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     node.stop().await;
 }

@@ -19,14 +19,14 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tonic::{Code, Status};
 
-use crate::support::{NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_taking, start_with_series};
+use crate::support::{NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_with_gateways, start_with_series};
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 /// Midtrans' own id of a charge.
 pub(crate) const TRANSACTION: &str = "9aed5972-5b6a-401e-894b-a32c91ed1a3a";
 /// Gateways are promised a response within two seconds. A test can check only the node's own limit,
 /// not the delay that a machine adds.
-const _: () = assert!(limits::WEBHOOK_ANSWER_WITHIN.as_secs() < 2);
+const _: () = assert!(limits::WEBHOOK_RESPONSE_TIMEOUT.as_secs() < 2);
 
 async fn send(node: &TestNode, gateway: &str, token: &str, body: impl Into<Bytes>) -> Response<Bytes> {
     send_to(&node.webhook_address, gateway, token, body).await
@@ -43,17 +43,17 @@ pub(crate) async fn send_to(address: &str, gateway: &str, token: &str, body: imp
     Response::from_parts(head, body.collect().await.unwrap().to_bytes())
 }
 
-pub(crate) fn told(answer: &Response<Bytes>) -> (u16, String) {
+pub(crate) fn status_and_outcome(answer: &Response<Bytes>) -> (u16, String) {
     let body: Value = serde_json::from_slice(answer.body()).unwrap();
     (answer.status().as_u16(), body["outcome"].as_str().unwrap_or_default().to_owned())
 }
 
 pub(crate) async fn midtrans(node: &TestNode, body: impl Into<Bytes>) -> (u16, String) {
-    told(&send(node, "midtrans", "", body).await)
+    status_and_outcome(&send(node, "midtrans", "", body).await)
 }
 
 async fn xendit(node: &TestNode, token: &str, body: Value) -> (u16, String) {
-    told(&send(node, "xendit", token, body.to_string()).await)
+    status_and_outcome(&send(node, "xendit", token, body.to_string()).await)
 }
 
 pub(crate) fn midtrans_notice(
@@ -136,7 +136,7 @@ async fn unmatched_payment_becomes_refund_due() {
     let refund_due = || (200, "refund_due".to_owned());
     assert_eq!(midtrans(&node, paid(ORDER, "15000.00")).await, refund_due());
     let foreign = send(&node, "midtrans", "", paid("shop-17", "20000.00")).await;
-    assert_eq!(told(&foreign), refund_due());
+    assert_eq!(status_and_outcome(&foreign), refund_due());
     let unknown = "0192f8c0-0000-7000-8000-00000000ffff";
     assert_eq!(midtrans(&node, paid(unknown, "20000.00")).await, refund_due());
     assert_eq!(midtrans(&node, paid("shop-17", "20000.00")).await, (200, "replayed".to_owned()));
@@ -162,7 +162,7 @@ async fn order_cannot_claim_a_foreign_payment_id() {
     let refused = node.client.place_order(order(shown.as_str().unwrap())).await.unwrap_err();
     assert_eq!((refused.code(), info(&refused).reason.as_str()), (Code::InvalidArgument, "INVALID_FIELD"));
     // The stranger pays once more.
-    assert_eq!(told(&send(&node, "xendit", TOKEN, invoice("inv-2")).await), (200, "refund_due".to_owned()));
+    assert_eq!(status_and_outcome(&send(&node, "xendit", TOKEN, invoice("inv-2")).await), (200, "refund_due".to_owned()));
     node.stop().await;
 }
 
@@ -214,16 +214,16 @@ async fn invalid_xendit_notifications_change_nothing() {
             (413, "oversized"),
         ),
     ] {
-        assert_eq!(told(&send(&node, "xendit", token, body).await), (answer.0, answer.1.to_owned()));
+        assert_eq!(status_and_outcome(&send(&node, "xendit", token, body).await), (answer.0, answer.1.to_owned()));
     }
     assert_eq!(payment(&mut node, "xendit", "inv-1").await.unwrap_err().code(), Code::NotFound);
-    assert_eq!(told(&send(&node, "xendit", TOKEN, genuine).await), recorded(), "the genuine one still counts");
+    assert_eq!(status_and_outcome(&send(&node, "xendit", TOKEN, genuine).await), recorded(), "the genuine one still counts");
     node.stop().await;
 }
 
 /// Places a new order, sends a notification for each `transaction_status` and signed `status_code`,
 /// and returns the outcomes.
-async fn answers_to(node: &mut TestNode, nth: u8, notices: &[(&str, &str)]) -> Vec<String> {
+async fn outcomes_of(node: &mut TestNode, nth: u8, notices: &[(&str, &str)]) -> Vec<String> {
     let order = format!("0192f8c0-0000-7000-8000-0000000001{nth:02}");
     place(node, &order).await;
     let mut answers = Vec::new();
@@ -258,7 +258,7 @@ async fn reversal_is_reported_in_any_arrival_order() {
         (&[("settlement", "200"), ("pending", "201"), ("authorize", "200")], &["recorded", "ignored", "ignored"]),
     ];
     for (nth, (notices, answers)) in (0..).zip(cases) {
-        assert_eq!(answers_to(&mut node, nth, notices).await, answers, "{notices:?}");
+        assert_eq!(outcomes_of(&mut node, nth, notices).await, answers, "{notices:?}");
     }
     let invoice = |id: &str, status: &str| json!({ "id": id, "external_id": ORDER, "status": status, "amount": 20_000 });
     place(&mut node, ORDER).await;
@@ -411,11 +411,11 @@ async fn response_carries_receipt_or_error_info() {
 #[tokio::test]
 async fn unconfigured_gateway_yields_404() {
     let secrets = Secrets { midtrans: vec![Secret::new(NEW_KEY)], xendit: Vec::new() };
-    let node = start_taking(Gateways { secrets, midtrans_status: None }).await;
+    let node = start_with_gateways(Gateways { secrets, midtrans_status: None }).await;
     let notice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000}).to_string();
     for gateway in ["xendit", "doku", "midtrans/"] {
         let answer = send(&node, gateway, "", notice.clone()).await;
-        assert_eq!(told(&answer), (404, "not_configured".to_owned()), "{gateway}");
+        assert_eq!(status_and_outcome(&answer), (404, "not_configured".to_owned()), "{gateway}");
     }
     assert_eq!(send(&node, "midtrans", "", "{}").await.status(), StatusCode::UNAUTHORIZED);
 }
@@ -439,7 +439,7 @@ async fn authentic_notification_without_effect_reports_why() {
 async fn payment_yields_503_without_a_leader() {
     let node = start().await;
     let answer = send(&node, "midtrans", "", paid(ORDER, "20000.00")).await;
-    assert_eq!((answer.status(), told(&answer).1.as_str()), (StatusCode::SERVICE_UNAVAILABLE, "unavailable"));
+    assert_eq!((answer.status(), status_and_outcome(&answer).1.as_str()), (StatusCode::SERVICE_UNAVAILABLE, "unavailable"));
     assert_eq!(answer.headers()[RETRY_AFTER], "1");
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unavailable).get(), 1);
 }

@@ -160,11 +160,11 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let rejected = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
     assert_eq!(info(&rejected).reason, "OVERLOADED", "every permit is taken");
     // A command that waited until a watcher was closed would miss its own deadline.
-    const _: () = assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::LONG_ANSWER_READ_WITHIN.as_secs());
+    const _: () = assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::STREAMING_READ_TIMEOUT.as_secs());
     let orders = place_batches(&mut node).await;
 
     let end = node.status_when(|_| true).await.applied_index + 1;
-    let until = Instant::now() + limits::LONG_ANSWER_READ_WITHIN + TEST_TIMEOUT;
+    let until = Instant::now() + limits::STREAMING_READ_TIMEOUT + TEST_TIMEOUT;
     let mut in_their_place = Vec::new();
     while in_their_place.len() < limits::WATCHES_MAX {
         in_their_place.extend(watch(&mut node, end).await);

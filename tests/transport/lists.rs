@@ -193,7 +193,7 @@ async fn page_token_is_bound_to_its_list_and_node() {
 async fn open_lists_are_limited_and_single_pages_are_exempt() {
     let mut node = ten_orders().await;
     let mut token = String::new();
-    for _ in 0..limits::LISTS_KEPT_MAX {
+    for _ in 0..limits::OPEN_LISTS_MAX {
         token = orders(&mut node, pages_of(3)).await.unwrap().next_page_token;
         assert!(!token.is_empty());
     }

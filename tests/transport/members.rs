@@ -31,7 +31,7 @@ async fn issue(node: &TestNode, token: u8, valid_for_ms: i64) -> Result<CreateJo
     Ok(members(node).await.create_join_token(request).await?.into_inner())
 }
 
-fn asks(node: &TestNode, token: u8, joiner: u8) -> AdmitRequest {
+fn admit_request(node: &TestNode, token: u8, joiner: u8) -> AdmitRequest {
     AdmitRequest {
         token_id: vec![token; 16].into(),
         secret: SECRET.to_vec().into(),
@@ -49,7 +49,7 @@ async fn admit(node: &TestNode, request: AdmitRequest) -> Result<u64, Status> {
     Ok(admitted.node_id)
 }
 
-fn told(refused: Result<impl std::fmt::Debug, Status>) -> (Code, String) {
+fn code_and_reason(refused: Result<impl std::fmt::Debug, Status>) -> (Code, String) {
     let status = refused.expect_err("refused");
     assert_eq!(effect(&status), "none", "{status:?}");
     (status.code(), info(&status).reason)
@@ -62,23 +62,23 @@ async fn token_admits_one_node_idempotently() {
     assert_eq!(issued.peer_addresses.join(","), node.peer_address);
     assert_eq!(issue(&node, 1, AN_HOUR_MS).await.unwrap().expires_at_ms, issued.expires_at_ms, "the same again is no change");
 
-    let wrong_secret = AdmitRequest { secret: vec![8; 32].into(), ..asks(&node, 1, 1) };
+    let wrong_secret = AdmitRequest { secret: vec![8; 32].into(), ..admit_request(&node, 1, 1) };
     let refused = (Code::PermissionDenied, "TOKEN_REFUSED".to_owned());
-    assert_eq!(told(admit(&node, wrong_secret).await), refused);
-    assert_eq!(told(admit(&node, asks(&node, 2, 1)).await), refused);
-    let elsewhere = AdmitRequest { cluster_id: "another".to_owned(), ..asks(&node, 1, 1) };
-    assert_eq!(told(admit(&node, elsewhere).await).1, "OTHER_CLUSTER");
+    assert_eq!(code_and_reason(admit(&node, wrong_secret).await), refused);
+    assert_eq!(code_and_reason(admit(&node, admit_request(&node, 2, 1)).await), refused);
+    let elsewhere = AdmitRequest { cluster_id: "another".to_owned(), ..admit_request(&node, 1, 1) };
+    assert_eq!(code_and_reason(admit(&node, elsewhere).await).1, "OTHER_CLUSTER");
     for bad in [
-        AdmitRequest { joiner: vec![1; 15].into(), ..asks(&node, 1, 1) },
-        AdmitRequest { peer_address: "nowhere".to_owned(), ..asks(&node, 1, 1) },
+        AdmitRequest { joiner: vec![1; 15].into(), ..admit_request(&node, 1, 1) },
+        AdmitRequest { peer_address: "nowhere".to_owned(), ..admit_request(&node, 1, 1) },
     ] {
-        assert_eq!(told(admit(&node, bad).await).1, "INVALID_FIELD");
+        assert_eq!(code_and_reason(admit(&node, bad).await).1, "INVALID_FIELD");
     }
-    assert_eq!(told(issue(&node, 3, 1).await).1, "INVALID_FIELD", "a minute at least");
+    assert_eq!(code_and_reason(issue(&node, 3, 1).await).1, "INVALID_FIELD", "a minute at least");
 
-    assert_eq!(admit(&node, asks(&node, 1, 1)).await.unwrap(), 2);
-    assert_eq!(admit(&node, asks(&node, 1, 1)).await.unwrap(), 2, "the same node again");
-    assert_eq!(told(admit(&node, asks(&node, 1, 2)).await), refused, "another by the same token");
+    assert_eq!(admit(&node, admit_request(&node, 1, 1)).await.unwrap(), 2);
+    assert_eq!(admit(&node, admit_request(&node, 1, 1)).await.unwrap(), 2, "the same node again");
+    assert_eq!(code_and_reason(admit(&node, admit_request(&node, 1, 2)).await), refused, "another by the same token");
     let listed = members(&node).await.list_members(ListMembersRequest {}).await.unwrap().into_inner();
     let roles: Vec<_> = listed.members.iter().map(|member| (member.node_id, member.voter)).collect();
     assert_eq!(roles, [(1, true), (2, false)]);
@@ -91,7 +91,7 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
     let node = start_with_series().await;
     let cluster = node.identity.data().identity().cluster_id;
     issue(&node, 1, AN_HOUR_MS).await.unwrap();
-    assert_eq!(admit(&node, asks(&node, 1, 1)).await.unwrap(), 2);
+    assert_eq!(admit(&node, admit_request(&node, 1, 1)).await.unwrap(), 2);
     let votes = async |address: &str| {
         let vote = VoteRequest { vote: Some(Default::default()), ..VoteRequest::default() };
         let mut request = call(vote, &cluster, "2", "1");
@@ -113,9 +113,9 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
     assert!(removed.message().contains("stampede member add"), "{removed:?}");
     let again = members(&node).await.remove_member(remove(false)).await.unwrap().into_inner().plan.unwrap();
     assert!(again.was_done);
-    assert_eq!(told(admit(&node, asks(&node, 1, 1)).await).1, "TOKEN_REFUSED", "its token went with it");
+    assert_eq!(code_and_reason(admit(&node, admit_request(&node, 1, 1)).await).1, "TOKEN_REFUSED", "its token went with it");
     issue(&node, 2, AN_HOUR_MS).await.unwrap();
-    assert_eq!(admit(&node, asks(&node, 2, 1)).await.unwrap(), 3, "an id is given once");
+    assert_eq!(admit(&node, admit_request(&node, 2, 1)).await.unwrap(), 3, "an id is given once");
     node.stop().await;
 }
 
@@ -123,7 +123,7 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
 async fn invalid_membership_changes_are_refused() {
     let mut node = start_with_series().await;
     issue(&node, 1, AN_HOUR_MS).await.unwrap();
-    admit(&node, asks(&node, 1, 1)).await.unwrap();
+    admit(&node, admit_request(&node, 1, 1)).await.unwrap();
     let mut client = members(&node).await;
     let promote = PromoteMemberRequest { node_id: 2, dry_run: false };
     let behind = client.promote_member(promote).await.unwrap_err();
@@ -132,12 +132,18 @@ async fn invalid_membership_changes_are_refused() {
     let alone = client.remove_member(RemoveMemberRequest { node_id: 1, dry_run: false }).await.unwrap_err();
     assert_eq!(info(&alone).reason, "QUORUM_AT_RISK");
     assert!(alone.message().contains("leaves 0 voters, quorum 1"), "{alone:?}");
-    assert_eq!(told(client.promote_member(PromoteMemberRequest { node_id: 9, dry_run: true }).await).1, "MEMBER_UNKNOWN");
+    assert_eq!(
+        code_and_reason(client.promote_member(PromoteMemberRequest { node_id: 9, dry_run: true }).await).1,
+        "MEMBER_UNKNOWN"
+    );
     let itself = ReplaceMemberRequest { old_node_id: 2, new_node_id: 2, dry_run: true };
-    assert_eq!(told(client.replace_member(itself).await).1, "INVALID_FIELD");
-    assert_eq!(told(client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await).1, "INVALID_FIELD");
+    assert_eq!(code_and_reason(client.replace_member(itself).await).1, "INVALID_FIELD");
+    assert_eq!(
+        code_and_reason(client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await).1,
+        "INVALID_FIELD"
+    );
     for (to_node_id, who) in [(1, "leads already"), (2, "has no vote"), (9, "is no member")] {
-        let refused = told(node.admin.transfer_leader(TransferLeaderRequest { to_node_id }).await);
+        let refused = code_and_reason(node.admin.transfer_leader(TransferLeaderRequest { to_node_id }).await);
         assert_eq!(refused, (Code::FailedPrecondition, "NOT_ELIGIBLE".to_owned()), "{who}");
     }
     node.stop().await;
@@ -148,9 +154,9 @@ async fn uninitialised_node_refuses_member_and_snapshot_calls() {
     let mut node = start().await;
     let refused = members(&node).await.list_members(ListMembersRequest {}).await.unwrap_err();
     assert_eq!((info(&refused).reason.as_str(), effect(&refused).as_str()), ("NOT_LEADER", "retry"));
-    let request = AdmitRequest { cluster_id: String::new(), ..asks(&node, 1, 1) };
-    assert_eq!(told(admit(&node, request).await).1, "OTHER_CLUSTER");
-    let snapshot = told(node.admin.trigger_snapshot(TriggerSnapshotRequest {}).await);
+    let request = AdmitRequest { cluster_id: String::new(), ..admit_request(&node, 1, 1) };
+    assert_eq!(code_and_reason(admit(&node, request).await).1, "OTHER_CLUSTER");
+    let snapshot = code_and_reason(node.admin.trigger_snapshot(TriggerSnapshotRequest {}).await);
     assert_eq!(snapshot, (Code::FailedPrecondition, "NOTHING_APPLIED".to_owned()));
     node.stop().await;
 }

@@ -42,7 +42,7 @@ async fn excess_scan_is_rejected_until_one_ends() {
     let endpoint = Channel::from_shared(format!("http://{}", node.admin_address)).unwrap().initial_stream_window_size(65_535);
     let mut admin = AdminServiceClient::new(endpoint.connect().await.unwrap());
     let mut unread = Vec::new();
-    for _ in 0..limits::LONG_ANSWERS_MAX {
+    for _ in 0..limits::STREAMING_RESPONSES_MAX {
         unread.push(scan(&mut admin).await.unwrap());
     }
     let exported = admin.export_log(ExportLogRequest { from_index: 1 }).await.map(|_| ());

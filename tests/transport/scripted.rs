@@ -18,14 +18,14 @@ use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::StorageError;
 use stampede::transport::gateways::Gateways;
 use stampede::transport::gateways::http::serve_webhooks;
-use stampede::transport::{CallMetrics, Edge, LedgerNode, Signals, serve_client};
+use stampede::transport::{CallMetrics, Handler, LedgerNode, Signals, serve_client};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::transport::Channel;
 use tonic::{Code, Request};
 use tonic_types::StatusExt;
 
-use crate::gateways::{paid, send_to, told};
+use crate::gateways::{paid, send_to, status_and_outcome};
 use crate::support::{TEST_TIMEOUT, channel, effect, info, key, secrets};
 
 /// Longer than any deadline of these tests.
@@ -174,7 +174,7 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stop_told) = watch::channel(false);
     let signals = Signals { serving: watch::channel(true).1, stop: stop_told };
-    let handler = Edge::start(node, key(), Arc::new(|_| ())).unwrap();
+    let handler = Handler::start(node, key(), Arc::new(|_| ())).unwrap();
     tokio::spawn(serve_client(listener, handler, CallMetrics::new(), signals));
     (IssuanceServiceClient::new(channel(&address).await), stop)
 }
@@ -269,11 +269,11 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (_port, stop) = watch::channel(false);
-    let handler = Edge::start(with_another_key(), key(), Arc::new(|_| ())).unwrap();
+    let handler = Handler::start(with_another_key(), key(), Arc::new(|_| ())).unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
     tokio::spawn(serve_webhooks(listener, handler, gateways, Arc::default(), stop));
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
-        let told = told(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
+        let told = status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
         assert_eq!(told, (answer.0, answer.1.to_owned()), "{order}");
     }
 }
@@ -326,7 +326,7 @@ async fn generating_many_codes_yields_to_other_tasks() {
     let before = turns.load(SeqCst);
     client.clone().submit_batch(batch(1, 2)).await.unwrap();
     other.abort();
-    let codes_printed_in_turns = limits::ANSWER_CODES_MAX / limits::CODES_PRINTED_AT_ONCE;
+    let codes_printed_in_turns = limits::RESPONSE_CODES_MAX / limits::CODES_PER_YIELD;
     assert!(turns.load(SeqCst) - before >= codes_printed_in_turns as usize);
 }
 

@@ -11,12 +11,13 @@ use stampede::proto::storage::MemberNode;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::{DataDir, StorageError};
 use stampede::transport::admin::Admin;
-use stampede::transport::admin::support::LooksInside;
+use stampede::transport::admin::support::Diagnostics;
 use stampede::transport::gateways::http::serve_webhooks;
-use stampede::transport::gateways::{Gateways, NoticeMetrics, Secret, Secrets};
-use stampede::transport::peers::Dial;
+use stampede::transport::gateways::{Gateways, Secret, Secrets, WebhookMetrics};
+use stampede::transport::peers::DialOverrides;
 use stampede::transport::{
-    CallMetrics, ClusterIdentity, ClusterNode, Edge, GrpcPeers, OnStorageError, Signals, serve_admin, serve_client, serve_peers,
+    CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, OnStorageError, Signals, serve_admin, serve_client,
+    serve_peers,
 };
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -40,7 +41,7 @@ pub(crate) struct TestNode {
     pub(crate) admin_address: String,
     pub(crate) peer_address: String,
     pub(crate) webhook_address: String,
-    pub(crate) notices: Arc<NoticeMetrics>,
+    pub(crate) notices: Arc<WebhookMetrics>,
     pub(crate) identity: ClusterIdentity,
     pub(crate) calls: Arc<CallMetrics>,
     pub(crate) dir: TempDir,
@@ -80,7 +81,7 @@ pub(crate) async fn channel(address: &str) -> Channel {
 
 /// Not initialised yet.
 pub(crate) async fn start() -> TestNode {
-    start_taking(Gateways { secrets: secrets(), midtrans_status: None }).await
+    start_with_gateways(Gateways { secrets: secrets(), midtrans_status: None }).await
 }
 
 pub(crate) fn secrets() -> Secrets {
@@ -88,12 +89,12 @@ pub(crate) fn secrets() -> Secrets {
 }
 
 /// Starts a node that accepts notifications from these gateways.
-pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
+pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let dir = tempfile::tempdir().unwrap();
     let data = Arc::new(DataDir::open(dir.path(), 1).unwrap());
     let (log, ledger) = data.open_stores().unwrap();
     let identity = ClusterIdentity::new(data, [1, 2, 3]);
-    let peers = GrpcPeers::new(identity.clone(), Dial::default());
+    let peers = GrpcPeers::new(identity.clone(), DialOverrides::default());
     let node = Node::start(settings(), log, ledger, peers, Arc::new(stampede::clock::unix_ms)).await.unwrap();
 
     let client = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -111,14 +112,14 @@ pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
     let storage_errors = Arc::new(Mutex::new(Vec::new()));
     let seen = storage_errors.clone();
     let on_storage_error: OnStorageError = Arc::new(move |error| seen.lock().unwrap().push(error.clone()));
-    let handler = Edge::start(node.clone(), key(), on_storage_error.clone()).unwrap();
+    let handler = Handler::start(node.clone(), key(), on_storage_error.clone()).unwrap();
     let member = MemberNode { node_id: 1, peer_address: peer_address.clone(), client_address: client_address.clone() };
     let service =
         Admin::new(handler.clone(), identity.clone(), vec![member], calls.clone(), Instant::now(), signals.stop.clone());
-    let notices = Arc::<NoticeMetrics>::default();
+    let notices = Arc::<WebhookMetrics>::default();
     tokio::spawn(serve_webhooks(webhook, handler.clone(), gateways, notices.clone(), signals.stop.clone()));
     tokio::spawn(serve_client(client, handler, calls.clone(), signals.clone()));
-    tokio::spawn(serve_admin(admin, service, Arc::new(Canned::default()), signals.clone()));
+    tokio::spawn(serve_admin(admin, service, Arc::new(FakeDiagnostics::default()), signals.clone()));
     tokio::spawn(serve_peers(peer, node.clone(), identity.clone(), calls.clone(), on_storage_error, signals.stop));
     TestNode {
         client: IssuanceServiceClient::new(channel(&client_address).await),
@@ -140,11 +141,11 @@ pub(crate) async fn start_taking(gateways: Gateways) -> TestNode {
 
 /// Fake diagnostics: remembers the log filter and returns fixed files.
 #[derive(Default)]
-struct Canned {
+struct FakeDiagnostics {
     filter: Mutex<String>,
 }
 
-impl LooksInside for Canned {
+impl Diagnostics for FakeDiagnostics {
     fn log_level(&self) -> LogLevel {
         LogLevel { filter: self.filter.lock().unwrap().clone(), ..LogLevel::default() }
     }
@@ -176,11 +177,11 @@ pub(crate) const LARGE_FILE_BYTES: usize = 3 * stampede::limits::DEBUG_CHUNK_BYT
 
 /// Starts a leader that has the series `AAA` with a hundred stamps.
 pub(crate) async fn start_with_series() -> TestNode {
-    start_with_series_taking(Gateways { secrets: secrets(), midtrans_status: None }).await
+    start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status: None }).await
 }
 
-pub(crate) async fn start_with_series_taking(gateways: Gateways) -> TestNode {
-    let mut node = start_taking(gateways).await;
+pub(crate) async fn start_with_series_and_gateways(gateways: Gateways) -> TestNode {
+    let mut node = start_with_gateways(gateways).await;
     node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap();
     node.status_when(|status| status.role() == NodeRole::Leader).await;
     node.admin.open_series(series("AAA")).await.unwrap();

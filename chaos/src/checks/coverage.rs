@@ -10,14 +10,17 @@ use crate::history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Te
 use crate::scenario::{FaultKind, Required};
 use crate::util::hash::Set;
 
+#[doc(hidden)]
+pub use crate::aliases::checks_coverage::*;
+
 #[must_use]
-pub fn faults_landed(evidence: &Evidence) -> Finding {
+pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::FaultCoverage);
-    let landed = landed(evidence);
+    let landed = effective_faults(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {
-            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(switched_to(&landed)),
-            _ if !required.rounds.is_empty() => rounds_landed(&landed, &required.rounds),
+            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&landed)),
+            _ if !required.rounds.is_empty() => effective_rounds(&landed, &required.rounds),
             _ => landed.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
         };
         finding.checked += count as u64;
@@ -44,7 +47,7 @@ pub fn faults_landed(evidence: &Evidence) -> Finding {
 }
 
 /// A fault, and the nodes on which it took effect.
-struct Landed {
+struct EffectiveFault {
     fault: u32,
     kind: Text,
     nodes: BTreeSet<u16>,
@@ -52,25 +55,26 @@ struct Landed {
 
 /// The faults that took effect, ordered by number. A fault that targets all nodes counts only if it
 /// hit them all, because otherwise it is a different fault.
-fn landed(evidence: &Evidence) -> Vec<Landed> {
-    let mut faults: BTreeMap<u32, Landed> = BTreeMap::new();
+fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
+    let mut faults: BTreeMap<u32, EffectiveFault> = BTreeMap::new();
     for event in evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective) {
         let fault = event.fault;
-        let new = || Landed { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
+        let new = || EffectiveFault { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
         faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
     }
-    let wants_all = |fault: &Landed| [FaultKind::KillAll, FaultKind::PowerCutAll].iter().any(|all| *fault.kind == *all.name());
-    let is_whole = |fault: &Landed| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
+    let wants_all =
+        |fault: &EffectiveFault| [FaultKind::KillAll, FaultKind::PowerCutAll].iter().any(|all| *fault.kind == *all.name());
+    let is_whole = |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
 }
 
 /// Counts how often a condition became true and all of its faults took effect.
-fn rounds_landed(landed: &[Landed], rounds: &[Vec<u32>]) -> usize {
+fn effective_rounds(landed: &[EffectiveFault], rounds: &[Vec<u32>]) -> usize {
     let is_landed = |number: &u32| landed.iter().any(|fault| fault.fault == *number);
     rounds.iter().filter(|round| round.iter().all(is_landed)).count()
 }
 
-fn counts_for(evidence: &Evidence, fault: &Landed, required: &RequiredFault) -> bool {
+fn counts_for(evidence: &Evidence, fault: &EffectiveFault, required: &RequiredFault) -> bool {
     let in_role = |node: &u16| role_when_fired(evidence, fault.fault, *node) == required.role;
     *fault.kind == *required.kind && (required.role.is_empty() || fault.nodes.iter().any(in_role))
 }
@@ -83,7 +87,7 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
 
 /// Counts snapshot installs that crashed after switching to the new snapshot, as the node's last
 /// output proves. The process that starts on such a snapshot does not report it as installed.
-fn switched_to(landed: &[Landed]) -> usize {
+fn interrupted_installs(landed: &[EffectiveFault]) -> usize {
     landed.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
 }
 
@@ -97,7 +101,7 @@ fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
 #[must_use]
 pub fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
     let mut kinds: BTreeMap<String, u64> = BTreeMap::new();
-    for fault in landed(evidence) {
+    for fault in effective_faults(evidence) {
         *kinds.entry(fault.kind.into()).or_default() += 1;
     }
     kinds
@@ -126,7 +130,7 @@ mod tests {
             let mut evidence = Evidence::default();
             evidence.facts.required_faults = vec![required];
             evidence.faults = landed.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
-            faults_landed(&evidence).inconclusive
+            faults_took_effect(&evidence).inconclusive
         };
         assert!(unsure(&[4, 5], 1).is_empty() && unsure(&[4, 5, 6, 7], 2).is_empty());
         let told = unsure(&[4, 5, 6], 2);
@@ -176,7 +180,7 @@ mod tests {
         ];
         let kinds: Vec<(String, u64)> = faults_by_kind(&evidence).into_iter().collect();
         assert_eq!(kinds, [("kill-leader".into(), 1), ("power-cut-all".into(), 1)]);
-        faults_landed(&evidence)
+        faults_took_effect(&evidence)
     }
 
     #[test]
@@ -202,13 +206,13 @@ mod tests {
         let required = RequiredFault { kind: Required::SNAPSHOT_INSTALLS.into(), at_least: 1, ..RequiredFault::default() };
         let mut evidence = Evidence { statuses: vec![installed(2, 0), installed(2, 400)], ..Evidence::default() };
         evidence.facts.required_faults = vec![required];
-        assert!(faults_landed(&evidence).inconclusive.is_empty());
+        assert!(faults_took_effect(&evidence).inconclusive.is_empty());
         evidence.statuses.pop();
-        assert_eq!(faults_landed(&evidence).inconclusive.len(), 1);
+        assert_eq!(faults_took_effect(&evidence).inconclusive.len(), 1);
         for (kind, unsure) in [("kill-follower", 1), ("crash-install-follower", 0)] {
             let (stage, role) = (FaultStage::Effective, NodeRole::Follower);
             evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
-            assert_eq!(faults_landed(&evidence).inconclusive.len(), unsure, "{kind}");
+            assert_eq!(faults_took_effect(&evidence).inconclusive.len(), unsure, "{kind}");
         }
     }
 
@@ -218,8 +222,8 @@ mod tests {
         let reasons = |phase, purpose| {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
-            let moments = vec![crate::checks::evidence::Moment::of(&op)];
-            faults_landed(&Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() }).inconclusive.len()
+            let moments = vec![crate::checks::evidence::CallSummary::of(&op)];
+            faults_took_effect(&Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() }).inconclusive.len()
         };
         assert_eq!(reasons(Phase::Heal, Purpose::FreshWrite), 0);
         assert_eq!(reasons(Phase::Heal, Purpose::Traffic), 1);

@@ -14,12 +14,15 @@ use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
 use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
-use crate::checks::evidence::{Asked, Command, Ended, Known, Moment, Op, ScanRecords};
+use crate::checks::evidence::{CallSummary, Command, Known, Op, OutcomeKind, RequestKind, ScanRecords};
 use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
 use crate::model::{Answer, order_text};
 use crate::scenario::FailureOf2024;
 use crate::util::hash::Map;
 use crate::util::stats::MS;
+
+#[doc(hidden)]
+pub use crate::aliases::checks_failures_2024::*;
 
 /// The number of calls of a kind that must have failed before the service counts as unreachable.
 const TRIED_MIN: usize = 20;
@@ -99,20 +102,20 @@ fn new(failure: FailureOf2024) -> Finding {
 
 /// The findings for the three failures that concern a single order, which are checked per shard.
 #[derive(Debug)]
-pub struct OfOrders([Finding; 3]);
+pub struct OrderFailures([Finding; 3]);
 
-impl Default for OfOrders {
+impl Default for OrderFailures {
     fn default() -> Self {
         Self([FailureOf2024::PaidButNoQuota, FailureOf2024::PaidTwice, FailureOf2024::BurnedStamp].map(new))
     }
 }
 
-impl OfOrders {
+impl OrderFailures {
     #[must_use]
     pub fn of(case: &Case) -> Self {
         let mut of_orders = Self::default();
         let [no_quota, twice, burned] = &mut of_orders.0;
-        let taken = taken(case);
+        let taken = accepted_payments(case);
         paid_but_no_quota(case, &taken, no_quota);
         paid_twice(case, &taken, twice);
         burned_stamp(case, burned);
@@ -130,7 +133,7 @@ pub fn failures_2024(
     evidence: &Evidence,
     replay: &Replay,
     writes: &[Acknowledged],
-    of_orders: OfOrders,
+    of_orders: OrderFailures,
     findings: &[Finding],
 ) -> Vec<Failure2024> {
     let of = |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
@@ -148,7 +151,7 @@ pub fn failures_2024(
 }
 
 /// A payment that reached the ledger, whether or not its sender got a response.
-struct Taken {
+struct AcceptedPayment {
     order: OrderId,
     amount_idr: i64,
     /// Every replica that has applied this index must have the payment.
@@ -156,10 +159,10 @@ struct Taken {
 }
 
 /// The payments that were acknowledged, and those in the committed log whose responses were lost.
-fn taken<'a>(case: &Case<'a>) -> Map<&'a PaymentName, Taken> {
+fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPayment> {
     let of = |request: &'a Request, log_index| match request {
         Request::RecordPayment { payment, order, amount_idr } => {
-            Some((payment, Taken { order: *order, amount_idr: *amount_idr, log_index }))
+            Some((payment, AcceptedPayment { order: *order, amount_idr: *amount_idr, log_index }))
         }
         _ => None,
     };
@@ -172,7 +175,7 @@ fn taken<'a>(case: &Case<'a>) -> Map<&'a PaymentName, Taken> {
     taken
 }
 
-fn paid_but_no_quota(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Finding) {
+fn paid_but_no_quota(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: &mut Finding) {
     for (name, payment) in taken {
         finding.checked += 1;
         let mut scans = case.scans().filter(|(_, scan, _)| scan.header.applied_index >= payment.log_index);
@@ -211,7 +214,7 @@ fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
 }
 
 /// At most one payment of an order pays for its stamps. Each of the others is a refund due.
-fn paid_twice(case: &Case, taken: &Map<&PaymentName, Taken>, finding: &mut Finding) {
+fn paid_twice(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: &mut Finding) {
     let mut by_order: Map<OrderId, SmallVec<[&PaymentName; 2]>> = case.lot.map();
     for (name, payment) in taken {
         by_order.entry(payment.order).or_default().push(name);
@@ -263,10 +266,10 @@ fn burned_stamp(case: &Case, finding: &mut Finding) {
         }
         broken.entry(*order).or_default().extend(ops);
     }
-    used_up_for_nothing(case, &broken, finding);
+    no_stamp_is_wasted(case, &broken, finding);
 }
 
-fn used_up_for_nothing(case: &Case, broken: &Map<OrderId, Vec<u64>>, finding: &mut Finding) {
+fn no_stamp_is_wasted(case: &Case, broken: &Map<OrderId, Vec<u64>>, finding: &mut Finding) {
     for (node, _, records) in case.scans() {
         let mut documents: Map<OrderId, u32> = Map::default();
         for (order, _) in records.stampings.keys().filter(|(order, _)| broken.contains_key(order)) {
@@ -310,15 +313,15 @@ fn stamped(outcome: &Outcome) -> Option<u64> {
 /// `recovery` is the finding for V14, whose bound also applies to this failure.
 fn unreachable(evidence: &Evidence, writes: &[Acknowledged], recovery: Option<&Finding>) -> Finding {
     let mut finding = new(FailureOf2024::Unreachable);
-    break_as(&mut finding, recovery);
+    inherit_violations(&mut finding, recovery);
     finding.checked = accepted_in_outages(evidence, writes);
-    all_of_it_goes_on(evidence, &mut finding);
+    orders_and_payments_continue(evidence, &mut finding);
     finding
 }
 
 /// Checks that both orders and payments are accepted; V14 is satisfied by any write. Only outages
 /// that last longer than an election may take, and that no second fault overlaps, are checked.
-fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
+fn orders_and_payments_continue(evidence: &Evidence, finding: &mut Finding) {
     let bound_ns = evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let faults = timeline::windows(evidence);
     let overlap = |outage: &Range<u64>| {
@@ -329,26 +332,26 @@ fn all_of_it_goes_on(evidence: &Evidence, finding: &mut Finding) {
         if period.is_empty() || overlap(&outage) > 1 {
             continue;
         }
-        for (asked, what) in [(Asked::NewOrder, "orders"), (Asked::Payment, "payments")] {
-            let is_tried = |call: &&Moment| {
+        for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")] {
+            let is_tried = |call: &&CallSummary| {
                 let is_wanted = call.asked == asked && call.purpose != Purpose::Forged;
                 is_wanted && period.contains(&call.invoked_ns) && period.contains(&call.ended_ns)
             };
-            let tried: Vec<&Moment> = evidence.moments.iter().filter(is_tried).collect();
-            let is_accepted = |call: &&Moment| matches!(call.ended, Ended::Written | Ended::RefusedThere);
+            let tried: Vec<&CallSummary> = evidence.moments.iter().filter(is_tried).collect();
+            let is_accepted = |call: &&CallSummary| matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere);
             if tried.len() < TRIED_MIN || tried.iter().any(is_accepted) {
                 continue;
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
             let ops: Vec<u64> = tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect();
-            finding.missed_unless(harness_lag::tool_was_late(evidence, period.clone()), &ops, why);
+            finding.missed_unless(harness_lag::lag_excuse(evidence, period.clone()), &ops, why);
         }
     }
 }
 
 /// Copies an invariant's violations into this finding. The invariant reports its own reasons for
 /// being inconclusive.
-fn break_as(finding: &mut Finding, invariant: Option<&Finding>) {
+fn inherit_violations(finding: &mut Finding, invariant: Option<&Finding>) {
     let Some(mut invariant) = invariant.cloned() else { return };
     invariant.inconclusive.clear();
     invariant.objectives.inconclusive.clear();
@@ -368,9 +371,9 @@ fn accepted_in_outages(evidence: &Evidence, writes: &[Acknowledged]) -> u64 {
 /// Covers calls without a response (`known` is the finding for V12) and lists of refunds due.
 fn unknown(evidence: &Evidence, replay: &Replay, known: Option<&Finding>) -> Finding {
     let mut finding = new(FailureOf2024::Unknown);
-    break_as(&mut finding, known);
+    inherit_violations(&mut finding, known);
     // A list call without a response proves nothing.
-    let is_list = |call: &&Moment| call.asked == Asked::RefundsDue && call.known == Known::Read;
+    let is_list = |call: &&CallSummary| call.asked == RequestKind::RefundsDue && call.known == Known::Read;
     finding.checked += evidence.moments.iter().filter(is_list).count() as u64;
     for _ in 0..replay.wrong_refund_lists {
         finding.violated(&[], None, || "a page of refunds due was wrong as of its index; V11 names the call".into());

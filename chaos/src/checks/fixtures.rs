@@ -3,9 +3,9 @@
 
 use smallvec::smallvec;
 
-use super::case::{Reach, log_is_short};
+use super::case::{CommitProgress, log_is_short};
 use super::{Case, Evidence, Finding};
-use crate::checks::evidence::{Answered, Lot, Op, Scan, ScanRecords};
+use crate::checks::evidence::{Answered, Op, Scan, ScanRecords, Shard};
 use crate::history::{
     Invoke, OpId, OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Purpose, Read,
     ReadAnswer, Receipt, RefundReason, RefundSeen, Request, SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
@@ -92,12 +92,12 @@ pub(super) fn second_payment() -> PaymentSeen {
 }
 
 /// The refund due for the second payment.
-pub(super) fn owed_order() -> RefundSeen {
+pub(super) fn second_payment_refund() -> RefundSeen {
     RefundSeen { payment: name("two"), due: at(6), due_at_ms: 60, ..refund(RefundReason::AlreadyPaid) }
 }
 
 /// The payment of the voided order, three quarters of which were refunded.
-pub(super) fn paid_back() -> PaymentSeen {
+pub(super) fn refunded_payment() -> PaymentSeen {
     let settled = SettlementSeen { reference: "back".into(), place: at(9), settled_at_ms: 90 };
     let refund = RefundSeen {
         payment: name("three"),
@@ -161,17 +161,17 @@ pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
 }
 
 /// Runs a check on one shard.
-pub(super) fn judged(evidence: &Evidence, lot: &Lot, check: impl Fn(&Case) -> Finding) -> Finding {
-    of_case(evidence, lot, check).conclude()
+pub(super) fn run_check(evidence: &Evidence, lot: &Shard, check: impl Fn(&Case) -> Finding) -> Finding {
+    with_case(evidence, lot, check).conclude()
 }
 
-pub(super) fn of_case<T>(evidence: &Evidence, lot: &Lot, look: impl Fn(&Case) -> T) -> T {
-    let (reach, codes) = (Reach::of(&evidence.shown), SerialCodes::new(KEY));
+pub(super) fn with_case<T>(evidence: &Evidence, lot: &Shard, look: impl Fn(&Case) -> T) -> T {
+    let (reach, codes) = (CommitProgress::of(&evidence.shown), SerialCodes::new(KEY));
     look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, lot))
 }
 
-pub(super) fn lot(ops: Vec<Op>) -> Lot {
-    let mut lot = Lot::default();
+pub(super) fn shard(ops: Vec<Op>) -> Shard {
+    let mut lot = Shard::default();
     lot.ops = ops;
     lot
 }

@@ -42,25 +42,25 @@ pub use evidence::Evidence;
 pub use finding::{Finding, ObjectiveResults, Violation};
 pub use invariant::Invariant;
 pub use replay::Replay;
-pub use sharded::OfLots;
+pub use sharded::ShardResults;
 
 use consistency::idempotence::writes_were_sent;
-use consistency::linearizability::reads_fit;
-use consistency::real_time_order::in_real_time;
-use coverage::faults_landed;
-use evidence::beside;
+use consistency::linearizability::reads_match_model;
+use consistency::real_time_order::check_real_time_order;
+use coverage::faults_took_effect;
+use evidence::join;
 use ledger::accounting::serial_accounting;
-use ledger::durability::replicas_are_whole;
+use ledger::durability::replicas_match_log;
 use ledger::issued_or_refunded::no_policy_twice;
 use ledger::money::money_adds_up;
 use ledger::serials::claims_do_not_overlap;
 use liveness::overload::overload_is_shed_in_order;
 use liveness::recovery::bounded_recovery;
 use liveness::resource_growth::{memory_is_bounded, nothing_grows};
-use liveness::steady_state::no_lasting_damage;
+use liveness::steady_state::no_lasting_degradation;
 use liveness::timeline::Acknowledged;
-use replication::corruption::damage_is_told;
-use replication::lost_disks::lost_disks_come_back_anew;
+use replication::corruption::corruption_is_reported;
+use replication::lost_disks::wiped_nodes_rejoin;
 use replication::raft::raft_invariants;
 use replication::replicas::replicas_agree;
 
@@ -76,9 +76,9 @@ pub fn check_all(
     replay: &Replay,
     watch_stream: Finding,
     writes: &[Acknowledged],
-    shards: &mut OfLots,
+    shards: &mut ShardResults,
 ) -> Vec<Finding> {
-    let (whole_run, real_time) = beside(|| check_whole_run(evidence, replay, writes, shards), || in_real_time(evidence));
+    let (whole_run, real_time) = join(|| check_whole_run(evidence, replay, writes, shards), || check_real_time_order(evidence));
     // The shards' findings come first, so that a direct contradiction of a call is shown before its
     // consequences.
     let mut merged = std::mem::take(&mut shards.findings);
@@ -93,22 +93,22 @@ pub fn check_all(
 }
 
 /// Runs the checks that span all calls, all replicas or the totals of all shards.
-fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged], shards: &mut OfLots) -> Vec<Finding> {
+fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged], shards: &mut ShardResults) -> Vec<Finding> {
     let mut findings = vec![
-        replicas_are_whole(evidence, replay),
+        replicas_match_log(evidence, replay),
         claims_do_not_overlap(std::mem::take(&mut shards.claims)),
         serial_accounting(evidence, std::mem::take(&mut shards.accounts)),
         no_policy_twice(evidence),
         money_adds_up(evidence, replay, &shards.sums),
         writes_were_sent(evidence),
-        reads_fit(evidence, replay),
+        reads_match_model(evidence, replay),
         replicas_agree(evidence),
         bounded_recovery(evidence, writes),
-        no_lasting_damage(evidence, writes),
+        no_lasting_degradation(evidence, writes),
         raft_invariants(evidence),
-        damage_is_told(evidence),
-        lost_disks_come_back_anew(evidence),
-        faults_landed(evidence),
+        corruption_is_reported(evidence),
+        wiped_nodes_rejoin(evidence),
+        faults_took_effect(evidence),
         overload_is_shed_in_order(evidence),
     ];
     findings.extend(nothing_grows(evidence));

@@ -5,28 +5,26 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-use super::case::{self, Reach};
+use super::case::{self, CommitProgress};
 use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
-use super::failures_2024::OfOrders;
+use super::failures_2024::OrderFailures;
 use super::ledger::serials::Claim;
 use super::ledger::{accounting, durability, expiry, issued_or_refunded, money, reconciliation, serials};
 use super::liveness::timeline;
 use super::replication::raft;
 use super::{Evidence, Finding};
-use crate::checks::evidence::shards::STACKS_AT_ONCE;
-use crate::checks::evidence::{Lots, Moment};
+use crate::checks::evidence::shards::CONCURRENT_GROUPS;
+use crate::checks::evidence::{CallSummary, Shards};
 use crate::model::serial_code::SerialCodes;
 
-// A released path.
-#[doc(hidden)]
-pub use super::case::Case;
+use super::case::Case;
 
 /// The merged results of the per-order checks.
 #[derive(Debug, Default)]
-pub struct OfLots {
+pub struct ShardResults {
     /// One finding for each check.
     pub findings: Vec<Finding>,
-    pub failures: OfOrders,
+    pub failures: OrderFailures,
     pub accounts: accounting::Accounts,
     pub sums: money::Sums,
     pub claims: Vec<Claim>,
@@ -34,28 +32,28 @@ pub struct OfLots {
     pub issued_ns: Vec<u64>,
 }
 
-impl OfLots {
+impl ShardResults {
     fn of(case: &Case) -> Self {
         let (accounts, accounting) = accounting::accounts(case);
         let findings = vec![
             durability::no_acknowledged_op_is_lost(case),
-            serials::an_order_has_its_serials(case),
+            serials::serials_are_stable(case),
             serials::no_phantom_serial(case),
             accounting,
             issued_or_refunded::issued_or_refunded(case),
             reconciliation::provider_and_ledger_agree(case),
-            idempotence::same_id_same_answer(case),
+            idempotence::same_id_same_response(case),
             no_effect::refused_had_no_effect(case),
-            sessions::arrows(case),
+            sessions::transitions_are_valid(case),
             linearizability::linearizable(case),
             unknowns::unknowns_become_known(case),
-            raft::terms_of_answers(case),
-            idempotence::one_effect_a_notice(case),
+            raft::response_terms_are_current(case),
+            idempotence::one_effect_per_notification(case),
             expiry::orders_expire_in_time(case),
         ];
         Self {
             findings,
-            failures: OfOrders::of(case),
+            failures: OrderFailures::of(case),
             accounts,
             sums: money::Sums::of(case),
             claims: serials::claims(case),
@@ -81,8 +79,8 @@ impl OfLots {
     ///
     /// # Errors
     /// The shards' temporary files cannot be read.
-    pub fn judge(evidence: &Evidence, shards: &Lots, codes: &SerialCodes) -> io::Result<(Self, Vec<Moment>)> {
-        let (reach, log_is_short) = (Reach::of(&evidence.shown), case::log_is_short(evidence));
+    pub fn judge(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
+        let (reach, log_is_short) = (CommitProgress::of(&evidence.shown), case::log_is_short(evidence));
         let next = AtomicUsize::new(0);
         let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
         // Filled in arrival order, so that memory is touched gradually while the model's memory is
@@ -97,13 +95,13 @@ impl OfLots {
                 let (mut results, mut timings) = (Self::default(), Vec::new());
                 shards.read(group, |shard| {
                     results.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, shard)));
-                    timings.extend(shard.ops.iter().map(|op| (op.nth, Moment::of(op))));
+                    timings.extend(shard.ops.iter().map(|op| (op.nth, CallSummary::of(op))));
                 })?;
                 checked.lock().push((group, results));
                 moments.lock().extend(timings);
             }
         };
-        let workers = std::thread::available_parallelism().map_or(1, usize::from).min(STACKS_AT_ONCE);
+        let workers = std::thread::available_parallelism().map_or(1, usize::from).min(CONCURRENT_GROUPS);
         std::thread::scope(|scope| {
             let workers: Vec<_> = (0..workers).map(|_| scope.spawn(check_groups)).collect();
             let results =
@@ -117,7 +115,7 @@ impl OfLots {
         checked.into_iter().for_each(|(_, results)| all.merge(results));
         let (nths, moments) = moments.into_inner();
         assert_eq!(moments.len(), evidence.calls, "every call belongs to a shard");
-        Ok((all, in_their_order(nths, moments)))
+        Ok((all, permute(nths, moments)))
     }
 }
 
@@ -126,7 +124,7 @@ impl OfLots {
 ///
 /// Each swap puts one value in its final position. Swapping in passes, instead of following cycles,
 /// means that no swap waits for the memory access of the previous one.
-fn in_their_order<T>(mut nths: Vec<u32>, mut values: Vec<T>) -> Vec<T> {
+fn permute<T>(mut nths: Vec<u32>, mut values: Vec<T>) -> Vec<T> {
     while (0..).zip(&nths).any(|(at, nth)| at != *nth) {
         for at in 0..nths.len() {
             let home = nths[at] as usize;
@@ -146,12 +144,12 @@ mod tests {
 
     #[test]
     fn values_move_to_their_indexes() {
-        assert_eq!(in_their_order(vec![2, 0, 1, 3, 5, 4], "cabdfe".into()), b"abcdef");
+        assert_eq!(permute(vec![2, 0, 1, 3, 5, 4], "cabdfe".into()), b"abcdef");
     }
 
     #[test]
     #[should_panic(expected = "no call belongs to two shards")]
     fn duplicate_index_panics_even_if_sorted() {
-        in_their_order(vec![0, 0, 2], vec![(); 3]);
+        permute(vec![0, 0, 2], vec![(); 3]);
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
 
 fn outcome_without_info(status: &Status) -> Outcome {
     if was_never_sent(status) {
-        return Outcome::NotDone { reason: super::NOBODY_LISTENS.into() };
+        return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() };
     }
     Outcome::Unknown { why: format!("{:?}: {}", status.code(), status.message()).into() }
 }
@@ -93,7 +93,7 @@ mod tests {
     use tonic_types::ErrorDetails;
 
     use super::*;
-    use crate::host::network::Door;
+    use crate::host::network::Dialer;
 
     fn status(code: Code, reason: &str, metadata: &[(&str, &str)]) -> Status {
         let metadata: HashMap<String, String> =
@@ -151,7 +151,7 @@ mod tests {
 
     #[tokio::test]
     async fn refused_connection_is_not_done() {
-        let channel = crate::client::channel("127.0.0.1:1", &Door::default());
+        let channel = crate::client::channel("127.0.0.1:1", &Dialer::default());
         let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
         let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::NotDone { .. }), "{status:?}");
@@ -168,7 +168,7 @@ mod tests {
         });
         let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(crate::client::channel(
             &address.to_string(),
-            &Door::default(),
+            &Dialer::default(),
         ));
         let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::Unknown { .. }), "{status:?}");

@@ -2,7 +2,7 @@
 //!
 //! A call's outcome is known or unknown, never "failed": `classify` applies the error contract, and
 //! anything that does not state its effect is unknown. After a timeout the client keeps listening
-//! for [`limits::LATE_ANSWER_MAX`], and a late response counts as an observation. A call whose
+//! for [`limits::LATE_RESPONSE_TIMEOUT`], and a late response counts as an observation. A call whose
 //! caller is cancelled is recorded as unknown too.
 //!
 //! Each connection has a concurrency limit. A further call waits for a slot here, where it can
@@ -31,12 +31,12 @@ use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
-use crate::host::network::Door;
+use crate::host::network::Dialer;
 use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;
-use crate::util::task_group::Crowd;
+use crate::util::task_group::TaskGroup;
 
 pub use classify::outcome_of_status;
 use stream::Stream;
@@ -44,9 +44,9 @@ use webhook::Webhook;
 pub use webhook::{Gateway, GatewaySecrets};
 
 /// The *not done* reason of a call that got no slot on its connection within its deadline.
-const NEVER_LEFT: &str = "CONNECTION_FULL";
+const CONNECTION_FULL: &str = "CONNECTION_FULL";
 /// The *not done* reason of a call whose connection was refused.
-const NOBODY_LISTENS: &str = "CONNECTION_REFUSED";
+const CONNECTION_REFUSED: &str = "CONNECTION_REFUSED";
 /// The reason with which a partitioned node sends its callers elsewhere (`issuance.proto`).
 const NO_LEADER: &str = "NO_LEADER";
 
@@ -60,7 +60,7 @@ pub struct NodeAddress {
     /// The address to which payment gateways post their notifications.
     pub webhook: String,
     /// The dialer that reaches these addresses.
-    pub door: Door,
+    pub door: Dialer,
 }
 
 /// What to send, and why.
@@ -72,11 +72,11 @@ pub struct Call {
     pub node: u16,
     pub purpose: Purpose,
     pub request: Request,
-    pub way: Way,
+    pub way: Transport,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Transport {
     /// A unary call. With `deadline_on_wire`, the deadline is sent to the server.
     Unary { deadline_on_wire: bool },
     /// In a batch on a stream to that node. Writes only.
@@ -87,11 +87,11 @@ pub enum Way {
 
 /// Builds an extra history record from a call's op and time, such as the provider's record of a
 /// notification.
-pub type Beside = Box<dyn FnOnce(OpId, u64) -> Record + Send>;
+pub type ExtraRecord = Box<dyn FnOnce(OpId, u64) -> Record + Send>;
 
 /// The result of one call.
 #[derive(Debug, Clone)]
-pub enum Answer {
+pub enum CallResult {
     /// It was sent as this op.
     Sent(OpId, Outcome),
     /// It was never sent, because the stream to the node is down or full. The history has no record
@@ -99,14 +99,14 @@ pub enum Answer {
     NotSent,
 }
 
-impl Answer {
+impl CallResult {
     /// Whether the node is down or partitioned: it refused the connection, knows no leader, or has
     /// no stream. A full stream looks the same.
     #[must_use]
     pub fn found_node_away(&self) -> bool {
         match self {
             Self::Sent(_, outcome) => {
-                matches!(outcome, Outcome::NotDone { reason } if [NOBODY_LISTENS, NO_LEADER].contains(&&**reason))
+                matches!(outcome, Outcome::NotDone { reason } if [CONNECTION_REFUSED, NO_LEADER].contains(&&**reason))
             }
             Self::NotSent => true,
         }
@@ -117,21 +117,21 @@ pub struct Client {
     nodes: Vec<NodeClient>,
     recorder: Recorder,
     attempt_deadline: Duration,
-    aftermath: Arc<Aftermath>,
+    late_responses: Arc<LateResponses>,
 }
 
 /// State for responses that no caller waits for any more.
-struct Aftermath {
+struct LateResponses {
     /// Timed-out calls that may still get a late response.
-    late: Crowd,
+    listeners: TaskGroup,
     /// Descriptions of responses that violate the protocol.
-    oddities: Mutex<Vec<String>>,
+    violations: Mutex<Vec<String>>,
 }
 
-impl Aftermath {
-    fn note_oddity(&self, what: String) {
-        let mut oddities = self.oddities.lock();
-        if oddities.len() < limits::ODDITIES_MAX {
+impl LateResponses {
+    fn record_violation(&self, what: String) {
+        let mut oddities = self.violations.lock();
+        if oddities.len() < limits::PROTOCOL_VIOLATIONS_MAX {
             oddities.push(what);
         }
     }
@@ -145,7 +145,7 @@ struct NodeClient {
     payments: Stream,
     commands: Stream,
     webhook: Webhook,
-    places: Places,
+    slots: ConnectionSlots,
 }
 
 /// Matches the requests that go to the admin port.
@@ -163,24 +163,24 @@ macro_rules! of_operators {
 
 /// The concurrency limit of each connection. A call holds its slot until the response, even if its
 /// caller no longer waits.
-struct Places {
+struct ConnectionSlots {
     public: Arc<Semaphore>,
     gateways: Arc<Semaphore>,
     operators: Arc<Semaphore>,
     webhook: Arc<Semaphore>,
 }
 
-impl Places {
+impl ConnectionSlots {
     fn new(connection_calls_max: u32) -> Self {
         let places = |count: u32| Arc::new(Semaphore::new(count as usize));
         let [public, gateways, operators] = [connection_calls_max; 3].map(places);
-        Self { public, gateways, operators, webhook: places(limits::NOTICES_AT_ONCE_MAX) }
+        Self { public, gateways, operators, webhook: places(limits::WEBHOOKS_IN_FLIGHT_MAX) }
     }
 
     /// The limit of the connection that carries this call.
-    fn of(&self, call: &Call) -> &Arc<Semaphore> {
+    fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
-            (Way::Webhook(_), _) => &self.webhook,
+            (Transport::Webhook(_), _) => &self.webhook,
             (_, Request::RecordPayment { .. }) => &self.gateways,
             (_, of_operators!()) => &self.operators,
             _ => &self.public,
@@ -205,7 +205,7 @@ struct Unary {
 }
 
 /// A channel that connects when it is first used, and again after a break.
-pub(crate) fn channel(address: &str, door: &Door) -> Channel {
+pub(crate) fn channel(address: &str, door: &Dialer) -> Channel {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("the tool creates valid addresses");
     endpoint.connect_with_connector_lazy(door.clone())
 }
@@ -216,7 +216,8 @@ impl Client {
     pub fn new(addresses: &[NodeAddress], gateways: &GatewaySecrets, recorder: &Recorder, clients: &Clients) -> Self {
         let attempt_deadline = clients.attempt_deadline.get();
         let gateways = Arc::new(gateways.clone());
-        let aftermath = Arc::new(Aftermath { late: Crowd::new(limits::LATE_CALLS_MAX), oddities: Mutex::default() });
+        let aftermath =
+            Arc::new(LateResponses { listeners: TaskGroup::new(limits::LATE_CALLS_MAX), violations: Mutex::default() });
         let stream =
             |address: &NodeAddress, nth| Stream::open(address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath));
         let public = |address: &NodeAddress| {
@@ -233,9 +234,14 @@ impl Client {
             payments: stream(address, 0),
             commands: stream(address, 1),
             webhook: Webhook::new(&address.webhook, &address.door, &gateways),
-            places: Places::new(clients.connection_calls_max),
+            slots: ConnectionSlots::new(clients.connection_calls_max),
         };
-        Self { nodes: addresses.iter().map(connect).collect(), recorder: recorder.clone(), attempt_deadline, aftermath }
+        Self {
+            nodes: addresses.iter().map(connect).collect(),
+            recorder: recorder.clone(),
+            attempt_deadline,
+            late_responses: aftermath,
+        }
     }
 
     #[must_use]
@@ -250,67 +256,67 @@ impl Client {
 
     /// Waits until no timed-out call can still get a late response.
     pub async fn wait_silent(&self) {
-        self.aftermath.late.wait_empty().await;
+        self.late_responses.listeners.wait_empty().await;
     }
 
     /// The protocol violations so far, such as a second response to the same batch.
     #[must_use]
     pub fn oddities(&self) -> Vec<String> {
-        self.aftermath.oddities.lock().clone()
+        self.late_responses.violations.lock().clone()
     }
 
     /// Sends once.
     ///
     /// # Errors
     /// The history can no longer be written; nothing may be sent any more.
-    pub async fn send(&self, call: Call, beside: Option<Beside>) -> Result<Answer, HistoryClosed> {
+    pub async fn send(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
         let node = self.nodes.iter().find(|node| node.node == call.node).expect("callers choose among node_ids");
         match call.way {
-            Way::Stream => node.stream_for(&call.request).submit(call, beside).await,
-            Way::Unary { deadline_on_wire } => {
+            Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
+            Transport::Unary { deadline_on_wire } => {
                 // tonic's channel times out at exactly the deadline that it sends. The node's own
                 // error arrives in time only because the node responds a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
                 let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline).boxed();
-                self.send_alone(node, call, answer, self.attempt_deadline, beside).await
+                self.send_single(node, call, answer, self.attempt_deadline, beside).await
             }
-            Way::Webhook(gateway) => {
+            Transport::Webhook(gateway) => {
                 let answer = node.webhook.clone().post(gateway, call.purpose, call.request.clone()).boxed();
-                self.send_alone(node, call, answer, limits::NOTICE_DEADLINE, beside).await
+                self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
             }
         }
     }
 
     /// `answer` sends the request when it is first polled. It is boxed because it is large, and
     /// would otherwise enlarge every caller's future up to the buyer's.
-    async fn send_alone(
+    async fn send_single(
         &self,
         node: &NodeClient,
         call: Call,
         answer: BoxFuture<'static, Outcome>,
         deadline: Duration,
-        beside: Option<Beside>,
-    ) -> Result<Answer, HistoryClosed> {
+        beside: Option<ExtraRecord>,
+    ) -> Result<CallResult, HistoryClosed> {
         let op = self.recorder.next_op();
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
-        let outcome = match tokio::time::timeout(deadline, Arc::clone(node.places.of(&call)).acquire_owned()).await {
-            Ok(place) => self.wait_for(op, answer.inspect(move |_| drop(place)).boxed(), deadline).await,
-            Err(_) => Outcome::NotDone { reason: NEVER_LEFT.into() },
+        let outcome = match tokio::time::timeout(deadline, Arc::clone(node.slots.for_call(&call)).acquire_owned()).await {
+            Ok(place) => self.wait_for_response(op, answer.inspect(move |_| drop(place)).boxed(), deadline).await,
+            Err(_) => Outcome::NotDone { reason: CONNECTION_FULL.into() },
         };
         sent.settle(outcome.clone())?;
-        Ok(Answer::Sent(op, outcome))
+        Ok(CallResult::Sent(op, outcome))
     }
 
     /// After the `deadline` the outcome is unknown, and a task listens for a late response.
-    async fn wait_for(&self, op: OpId, mut answer: BoxFuture<'static, Outcome>, deadline: Duration) -> Outcome {
+    async fn wait_for_response(&self, op: OpId, mut answer: BoxFuture<'static, Outcome>, deadline: Duration) -> Outcome {
         if let Ok(outcome) = tokio::time::timeout(deadline, &mut answer).await {
             return outcome;
         }
         let recorder = self.recorder.clone();
         // Above the limit, late responses are not worth a task each.
-        let _is_listened_for = self.aftermath.late.admit(async move {
-            if let Ok(outcome) = tokio::time::timeout(limits::LATE_ANSWER_MAX, answer).await {
+        let _is_listened_for = self.late_responses.listeners.admit(async move {
+            if let Ok(outcome) = tokio::time::timeout(limits::LATE_RESPONSE_TIMEOUT, answer).await {
                 let late = Record::LateReturn(Return { op, at_ns: recorder.now_ns(), outcome });
                 // A closed history ends the run elsewhere.
                 let _closed = recorder.record(late);
@@ -344,7 +350,13 @@ impl Drop for SentCall<'_> {
     }
 }
 
-fn record_invoke(recorder: &Recorder, op: OpId, call: &Call, batch: u64, beside: Option<Beside>) -> Result<(), HistoryClosed> {
+fn record_invoke(
+    recorder: &Recorder,
+    op: OpId,
+    call: &Call,
+    batch: u64,
+    beside: Option<ExtraRecord>,
+) -> Result<(), HistoryClosed> {
     let at_ns = recorder.now_ns();
     recorder.record(Record::Invoke(Invoke {
         op,
@@ -374,6 +386,9 @@ macro_rules! call {
 }
 use call;
 
+#[doc(hidden)]
+pub use crate::aliases::client::*;
+
 async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {
     let Unary { mut public, mut gateways, operators } = client;
     macro_rules! public {
@@ -398,7 +413,7 @@ async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>)
         Request::VerifySerial { code, consistency, document } => {
             public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
         }
-        of_operators!() => operators::call_operators(operators, request, deadline).await,
+        of_operators!() => operators::call_admin(operators, request, deadline).await,
     }
 }
 
@@ -412,11 +427,11 @@ pub fn consistency(stale: bool) -> Consistency {
 mod tests {
     use super::*;
     use crate::history::PaymentName;
-    use crate::traffic::tests::a_market;
+    use crate::traffic::tests::test_workload;
 
     #[tokio::test]
     async fn payments_and_orders_use_separate_streams() {
-        let (market, _history) = a_market(&[1], |_| {});
+        let (market, _history) = test_workload(&[1], |_| {});
         let node = &market.client.nodes[0];
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
         let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
@@ -428,18 +443,18 @@ mod tests {
     async fn call_is_not_sent_while_timed_out_calls_fill_connection() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, _history) = a_market(&[silent.local_addr().unwrap().port()], |clients| {
+        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
             (clients.attempt_deadline, clients.connection_calls_max) = (crate::scenario::Span::from_millis(5), 1);
         });
         let send = async |request: &Request| {
-            let (request, way) = (request.clone(), Way::Unary { deadline_on_wire: false });
+            let (request, way) = (request.clone(), Transport::Unary { deadline_on_wire: false });
             let call = Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request, way };
-            let Ok(Answer::Sent(_, outcome)) = market.client.send(call, None).await else { panic!("it is in the history") };
+            let Ok(CallResult::Sent(_, outcome)) = market.client.send(call, None).await else { panic!("it is in the history") };
             outcome
         };
         let cancel = Request::CancelOrder { order: [1; 16] };
         assert!(matches!(send(&cancel).await, Outcome::Unknown { .. }));
-        assert_eq!(send(&cancel).await, Outcome::NotDone { reason: NEVER_LEFT.into() });
+        assert_eq!(send(&cancel).await, Outcome::NotDone { reason: CONNECTION_FULL.into() });
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
         let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000 };
         assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");

@@ -11,7 +11,7 @@ use crate::model::series_text;
 use crate::proto::admin;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 
-pub(super) async fn call_operators(
+pub(super) async fn call_admin(
     mut client: AdminServiceClient<Channel>,
     request: Request,
     deadline: Option<Duration>,

@@ -14,7 +14,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 use tonic::transport::Channel;
 
-use super::{Aftermath, Answer, Beside, Call, NodeAddress, channel, classify, convert, record_invoke};
+use super::{Call, CallResult, ExtraRecord, LateResponses, NodeAddress, channel, classify, convert, record_invoke};
 use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
 use crate::limits;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
@@ -25,20 +25,20 @@ const OUTBOUND_BATCHES_MAX: usize = 256;
 /// Streams to one node.
 const STREAMS_MAX: u64 = 2;
 
-struct Item {
+struct Submission {
     call: Call,
-    beside: Option<Beside>,
-    answer: oneshot::Sender<Result<Answer, HistoryClosed>>,
+    beside: Option<ExtraRecord>,
+    answer: oneshot::Sender<Result<CallResult, HistoryClosed>>,
 }
 
 /// A command that was sent and has no outcome yet.
-struct Waiting {
+struct PendingCommand {
     op: OpId,
-    answer: oneshot::Sender<Result<Answer, HistoryClosed>>,
+    answer: oneshot::Sender<Result<CallResult, HistoryClosed>>,
 }
 
 pub(super) struct Stream {
-    queue: mpsc::Sender<Item>,
+    queue: mpsc::Sender<Submission>,
 }
 
 impl Stream {
@@ -48,22 +48,22 @@ impl Stream {
         nth: u64,
         recorder: Recorder,
         attempt_deadline: Duration,
-        aftermath: Arc<Aftermath>,
+        aftermath: Arc<LateResponses>,
     ) -> Self {
         let (queue, items) = mpsc::channel(limits::STREAM_QUEUE_MAX);
         let channel = channel(&address.client, &address.door);
         let client = IssuanceServiceClient::new(channel).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
         let next_batch = (u64::from(address.node) * STREAMS_MAX + nth) << 40;
-        let sender = Sender { recorder, attempt_deadline, aftermath, node: address.node, next_batch };
+        let sender = Sender { recorder, attempt_deadline, late_responses: aftermath, node: address.node, next_batch };
         tokio::spawn(run(client, items, sender));
         Self { queue }
     }
 
-    pub(super) async fn submit(&self, call: Call, beside: Option<Beside>) -> Result<Answer, HistoryClosed> {
+    pub(super) async fn submit(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
         let (answer, outcome) = oneshot::channel();
-        match self.queue.try_send(Item { call, beside, answer }) {
+        match self.queue.try_send(Submission { call, beside, answer }) {
             Ok(()) => outcome.await.unwrap_or(Err(HistoryClosed)),
-            Err(mpsc::error::TrySendError::Full(_)) => Ok(Answer::NotSent),
+            Err(mpsc::error::TrySendError::Full(_)) => Ok(CallResult::NotSent),
             Err(mpsc::error::TrySendError::Closed(_)) => Err(HistoryClosed),
         }
     }
@@ -71,7 +71,7 @@ impl Stream {
 
 /// Keeps a stream open during the drill. Returns when the history is closed or all submitters are
 /// gone.
-async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiver<Item>, mut sender: Sender) {
+async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiver<Submission>, mut sender: Sender) {
     loop {
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
         let opening = client.submit_stream(ReceiverStream::new(batches));
@@ -82,7 +82,7 @@ async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiv
                 return;
             }
         }
-        if !turn_away(&mut items).await {
+        if !reject_while_down(&mut items).await {
             return;
         }
     }
@@ -90,12 +90,12 @@ async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiv
 
 /// Rejects submissions at once while the stream is down. Returns false when all submitters are
 /// gone.
-async fn turn_away(items: &mut mpsc::Receiver<Item>) -> bool {
+async fn reject_while_down(items: &mut mpsc::Receiver<Submission>) -> bool {
     let until = Instant::now() + limits::STREAM_REOPEN_PAUSE;
     loop {
         match tokio::time::timeout_at(until, items.recv()).await {
             // The caller may be gone.
-            Ok(Some(item)) => drop(item.answer.send(Ok(Answer::NotSent))),
+            Ok(Some(item)) => drop(item.answer.send(Ok(CallResult::NotSent))),
             Ok(None) => return false,
             Err(_) => return true,
         }
@@ -103,29 +103,29 @@ async fn turn_away(items: &mut mpsc::Receiver<Item>) -> bool {
 }
 
 async fn serve(
-    items: &mut mpsc::Receiver<Item>,
+    items: &mut mpsc::Receiver<Submission>,
     outbound: mpsc::Sender<SubmitBatchRequest>,
     mut inbound: Streaming<SubmitBatchResponse>,
     sender: &mut Sender,
 ) -> Result<(), HistoryClosed> {
-    let mut sent = Sent::default();
-    let mut batch: Vec<Item> = Vec::new();
+    let mut sent = SentBatches::default();
+    let mut batch: Vec<Submission> = Vec::new();
     let mut send_at = None;
     loop {
         let (next_deadline, next_forgotten) = (sent.next_deadline(), sent.next_forgotten());
         tokio::select! {
             biased;
             message = inbound.message() => match message {
-                Ok(Some(response)) => sent.answered(response, sender)?,
+                Ok(Some(response)) => sent.handle_response(response, sender)?,
                 Ok(None) | Err(_) => break,
             },
-            () = at(next_deadline) => sent.give_up_overdue(Instant::now(), sender)?,
-            () = at(next_forgotten) => sent.forget_old(Instant::now()),
-            () = at(send_at) => {
+            () = sleep_until_some(next_deadline) => sent.time_out_overdue(Instant::now(), sender)?,
+            () = sleep_until_some(next_forgotten) => sent.forget_old(Instant::now()),
+            () = sleep_until_some(send_at) => {
                 send_at = None;
                 if !sender.send(std::mem::take(&mut batch), &outbound, &mut sent)? { break }
             }
-            item = items.recv(), if sent.waiting.len() < limits::STREAM_UNANSWERED_MAX => match item {
+            item = items.recv(), if sent.waiting.len() < limits::STREAM_BATCHES_IN_FLIGHT_MAX => match item {
                 None => break,
                 Some(item) => {
                     batch.push(item);
@@ -139,12 +139,12 @@ async fn serve(
         }
     }
     for item in batch {
-        drop(item.answer.send(Ok(Answer::NotSent)));
+        drop(item.answer.send(Ok(CallResult::NotSent)));
     }
-    sent.give_up_all("the stream broke", sender)
+    sent.abandon_all("the stream broke", sender)
 }
 
-async fn at(instant: Option<Instant>) {
+async fn sleep_until_some(instant: Option<Instant>) {
     match instant {
         Some(instant) => tokio::time::sleep_until(instant).await,
         None => std::future::pending().await,
@@ -154,7 +154,7 @@ async fn at(instant: Option<Instant>) {
 struct Sender {
     recorder: Recorder,
     attempt_deadline: Duration,
-    aftermath: Arc<Aftermath>,
+    late_responses: Arc<LateResponses>,
     node: u16,
     /// Each stream has its own range, so that batch numbers are unique in a run.
     next_batch: u64,
@@ -164,14 +164,14 @@ impl Sender {
     /// Returns false, having sent nothing, if the stream is closed.
     fn send(
         &mut self,
-        items: Vec<Item>,
+        items: Vec<Submission>,
         outbound: &mpsc::Sender<SubmitBatchRequest>,
-        sent: &mut Sent,
+        sent: &mut SentBatches,
     ) -> Result<bool, HistoryClosed> {
         let Ok(permit) = outbound.try_reserve() else {
             let is_gone = outbound.is_closed();
             for item in items {
-                drop(item.answer.send(Ok(Answer::NotSent)));
+                drop(item.answer.send(Ok(CallResult::NotSent)));
             }
             return Ok(!is_gone);
         };
@@ -182,7 +182,7 @@ impl Sender {
             let op = self.recorder.next_op();
             record_invoke(&self.recorder, op, &item.call, self.next_batch, item.beside)?;
             request.commands.push(convert::command(&item.call.request));
-            waiting.push(Waiting { op, answer: item.answer });
+            waiting.push(PendingCommand { op, answer: item.answer });
         }
         permit.send(request);
         sent.waiting.insert(self.next_batch, waiting);
@@ -195,40 +195,40 @@ impl Sender {
         self.recorder.record(Record::LateReturn(late))
     }
 
-    fn note_oddity(&self, what: &str) {
-        self.aftermath.note_oddity(format!("node {}: {what}", self.node));
+    fn record_violation(&self, what: &str) {
+        self.late_responses.record_violation(format!("node {}: {what}", self.node));
     }
 
-    fn settle(&self, waiting: Waiting, outcome: Outcome) -> Result<(), HistoryClosed> {
+    fn settle(&self, waiting: PendingCommand, outcome: Outcome) -> Result<(), HistoryClosed> {
         let record = Return { op: waiting.op, at_ns: self.recorder.now_ns(), outcome: outcome.clone() };
         self.recorder.record(Record::Return(record))?;
-        drop(waiting.answer.send(Ok(Answer::Sent(waiting.op, outcome))));
+        drop(waiting.answer.send(Ok(CallResult::Sent(waiting.op, outcome))));
         Ok(())
     }
 }
 
 /// The batches sent on this stream.
 #[derive(Default)]
-struct Sent {
+struct SentBatches {
     /// Batches in flight.
-    waiting: BTreeMap<u64, Vec<Waiting>>,
+    waiting: BTreeMap<u64, Vec<PendingCommand>>,
     /// In the order of sending, which is that of the deadlines.
     deadlines: VecDeque<(Instant, u64)>,
-    /// Batches that were answered or timed out within the last [`limits::LATE_ANSWER_MAX`]. A
+    /// Batches that were answered or timed out within the last [`limits::LATE_RESPONSE_TIMEOUT`]. A
     /// response to one counts as an observation.
-    settled: BTreeMap<u64, Settled>,
+    settled: BTreeMap<u64, SettledBatch>,
     /// When to forget the settled ones, in that order.
     forget: VecDeque<(Instant, u64)>,
 }
 
-struct Settled {
+struct SettledBatch {
     ops: Vec<OpId>,
     is_answered: bool,
     /// Held while a late response is still expected.
-    listened_for: Option<OwnedSemaphorePermit>,
+    late_permit: Option<OwnedSemaphorePermit>,
 }
 
-impl Sent {
+impl SentBatches {
     fn next_deadline(&self) -> Option<Instant> {
         self.deadlines.front().map(|(at, _)| *at)
     }
@@ -237,12 +237,12 @@ impl Sent {
         self.forget.front().map(|(at, _)| *at)
     }
 
-    fn settle(&mut self, batch: u64, settled: Settled) {
+    fn settle(&mut self, batch: u64, settled: SettledBatch) {
         self.settled.insert(batch, settled);
-        self.forget.push_back((Instant::now() + limits::LATE_ANSWER_MAX, batch));
+        self.forget.push_back((Instant::now() + limits::LATE_RESPONSE_TIMEOUT, batch));
     }
 
-    fn answered(&mut self, response: SubmitBatchResponse, sender: &Sender) -> Result<(), HistoryClosed> {
+    fn handle_response(&mut self, response: SubmitBatchResponse, sender: &Sender) -> Result<(), HistoryClosed> {
         let batch = response.batch_id;
         let mut results = response.results.into_iter();
         if let Some(waiting) = self.waiting.remove(&batch) {
@@ -250,33 +250,33 @@ impl Sent {
             for waiting in waiting {
                 sender.settle(waiting, outcome(results.next()))?;
             }
-            self.settle(batch, Settled { ops, is_answered: true, listened_for: None });
+            self.settle(batch, SettledBatch { ops, is_answered: true, late_permit: None });
         } else if let Some(settled) = self.settled.get_mut(&batch) {
             if settled.is_answered {
-                sender.note_oddity(&format!("batch {batch} got two responses"));
+                sender.record_violation(&format!("batch {batch} got two responses"));
             }
             settled.is_answered = true;
-            drop(settled.listened_for.take());
+            drop(settled.late_permit.take());
             for (op, result) in settled.ops.iter().zip(&mut results) {
                 sender.record_late(*op, result)?;
             }
         } else {
-            sender.note_oddity(&format!("response to batch {batch}, which was never sent or timed out long ago"));
+            sender.record_violation(&format!("response to batch {batch}, which was never sent or timed out long ago"));
             return Ok(());
         }
         match results.count() {
             0 => {}
-            more => sender.note_oddity(&format!("batch {batch} got {more} more results than it has commands")),
+            more => sender.record_violation(&format!("batch {batch} got {more} more results than it has commands")),
         }
         Ok(())
     }
 
-    fn give_up_overdue(&mut self, now: Instant, sender: &Sender) -> Result<(), HistoryClosed> {
+    fn time_out_overdue(&mut self, now: Instant, sender: &Sender) -> Result<(), HistoryClosed> {
         while let Some((_, batch)) = self.deadlines.front().copied().filter(|(at, _)| *at <= now) {
             self.deadlines.pop_front();
             let Some(overdue) = self.waiting.remove(&batch) else { continue };
             let ops = overdue.iter().map(|waiting| waiting.op).collect();
-            self.settle(batch, Settled { ops, is_answered: false, listened_for: sender.aftermath.late.enter() });
+            self.settle(batch, SettledBatch { ops, is_answered: false, late_permit: sender.late_responses.listeners.enter() });
             let why = format!("no answer within {} ms", sender.attempt_deadline.as_millis());
             for waiting in overdue {
                 sender.settle(waiting, Outcome::Unknown { why: why.as_str().into() })?;
@@ -292,7 +292,7 @@ impl Sent {
         }
     }
 
-    fn give_up_all(self, why: &str, sender: &Sender) -> Result<(), HistoryClosed> {
+    fn abandon_all(self, why: &str, sender: &Sender) -> Result<(), HistoryClosed> {
         for waiting in self.waiting.into_values().flatten() {
             sender.settle(waiting, Outcome::Unknown { why: why.into() })?;
         }
@@ -318,14 +318,14 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::client::Way;
+    use crate::client::Transport;
     use crate::history::{HistoryReader, HistoryWriter, Purpose, Request, RunClock};
-    use crate::util::task_group::Crowd;
+    use crate::util::task_group::TaskGroup;
 
     /// A stream that sent one batch of two commands, and its history.
     struct Fixture {
         sender: Sender,
-        sent: Sent,
+        sent: SentBatches,
         batch: u64,
         writer: HistoryWriter,
         folder: tempfile::TempDir,
@@ -335,18 +335,18 @@ mod tests {
     fn one_batch_sent(attempt_deadline: Duration) -> Fixture {
         let folder = tempfile::tempdir().unwrap();
         let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
-        let aftermath = Arc::new(Aftermath { late: Crowd::new(8), oddities: Mutex::default() });
-        let mut sender = Sender { recorder, attempt_deadline, aftermath, node: 2, next_batch: 0 };
+        let aftermath = Arc::new(LateResponses { listeners: TaskGroup::new(8), violations: Mutex::default() });
+        let mut sender = Sender { recorder, attempt_deadline, late_responses: aftermath, node: 2, next_batch: 0 };
         let (outbound_sender, outbound) = mpsc::channel(1);
-        let mut sent = Sent::default();
-        let item = |order: u8| Item {
+        let mut sent = SentBatches::default();
+        let item = |order: u8| Submission {
             call: Call {
                 session: 1,
                 intended_ns: 0,
                 node: 2,
                 purpose: Purpose::Traffic,
                 request: Request::CancelOrder { order: [order; 16] },
-                way: Way::Stream,
+                way: Transport::Stream,
             },
             beside: None,
             answer: oneshot::channel().0,
@@ -358,11 +358,11 @@ mod tests {
     impl Fixture {
         fn answer(&mut self, batch_id: u64, results: usize) {
             let response = SubmitBatchResponse { batch_id, results: vec![CommandResult::default(); results] };
-            self.sent.answered(response, &self.sender).unwrap();
+            self.sent.handle_response(response, &self.sender).unwrap();
         }
 
         fn oddities(&self) -> Vec<String> {
-            self.sender.aftermath.oddities.lock().clone()
+            self.sender.late_responses.violations.lock().clone()
         }
 
         /// The numbers of recorded responses and late responses.
@@ -402,22 +402,22 @@ mod tests {
     async fn timed_out_batch_is_tracked_then_forgotten() {
         let mut fixture = one_batch_sent(Duration::from_millis(100));
         let overdue = fixture.sent.next_deadline().unwrap();
-        fixture.sent.give_up_overdue(overdue, &fixture.sender).unwrap();
+        fixture.sent.time_out_overdue(overdue, &fixture.sender).unwrap();
         assert!(fixture.sent.next_deadline().is_none());
         let forgotten = fixture.sent.next_forgotten().expect("it is listened for");
         fixture.sent.forget_old(forgotten);
         assert!(fixture.sent.settled.is_empty() && fixture.sent.next_forgotten().is_none());
-        fixture.sender.aftermath.late.wait_empty().await;
+        fixture.sender.late_responses.listeners.wait_empty().await;
         assert_eq!(fixture.answers(), (2, 0));
     }
 
     #[tokio::test]
     async fn late_response_is_recorded_without_violation() {
         let mut fixture = one_batch_sent(Duration::ZERO);
-        fixture.sent.give_up_overdue(Instant::now(), &fixture.sender).unwrap();
+        fixture.sent.time_out_overdue(Instant::now(), &fixture.sender).unwrap();
         fixture.answer(fixture.batch, 2);
         assert!(fixture.oddities().is_empty());
-        fixture.sender.aftermath.late.wait_empty().await;
+        fixture.sender.late_responses.listeners.wait_empty().await;
         assert_eq!(fixture.answers(), (2, 2));
     }
 }

@@ -18,7 +18,7 @@ use sha2::{Digest, Sha512};
 
 use super::classify::{outcome_of_info, was_never_sent};
 use crate::history::{Outcome, PaymentOutcome, Place, Purpose, Receipt, Request, WriteAnswer, Written, wire};
-use crate::host::network::Door;
+use crate::host::network::Dialer;
 use crate::limits;
 use crate::model::order_text;
 use crate::proto::v1;
@@ -38,7 +38,7 @@ impl Default for GatewaySecrets {
 }
 
 /// The wrong secret that forged notifications use.
-const GUESSED: &str = "guessed";
+const FORGED_SECRET: &str = "guessed";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Gateway {
@@ -62,11 +62,11 @@ impl Gateway {
 pub(super) struct Webhook {
     address: String,
     secrets: Arc<GatewaySecrets>,
-    http: legacy::Client<Door, Full<Bytes>>,
+    http: legacy::Client<Dialer, Full<Bytes>>,
 }
 
 impl Webhook {
-    pub(super) fn new(address: &str, door: &Door, secrets: &Arc<GatewaySecrets>) -> Self {
+    pub(super) fn new(address: &str, door: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
         // Each notification is one call in the history, so the HTTP client must not retry it.
         let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(door.clone());
         let secrets = Arc::clone(secrets);
@@ -78,11 +78,11 @@ impl Webhook {
         let unknown = |why: &dyn Display| Outcome::Unknown { why: format!("{} webhook: {why}", gateway.name()).into() };
         let answer = match self.http.request(self.request(gateway, purpose, &request)).await {
             Ok(answer) => answer,
-            Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: super::NOBODY_LISTENS.into() },
+            Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() },
             Err(error) => return unknown(&error),
         };
         let status = answer.status();
-        match Limited::new(answer.into_body(), limits::WEBHOOK_ANSWER_BYTES_MAX).collect().await {
+        match Limited::new(answer.into_body(), limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await {
             Ok(body) => outcome(status, &body.to_bytes()),
             // The node died during the response, so the gateway has none.
             Err(error) => unknown(&error),
@@ -96,12 +96,12 @@ impl Webhook {
         let (id, order, is_forged) = (&*payment.payment_id, order_text(*order), purpose == Purpose::Forged);
         let body = match gateway {
             Gateway::Midtrans => {
-                let key = if is_forged { GUESSED } else { &self.secrets.midtrans_server_key };
+                let key = if is_forged { FORGED_SECRET } else { &self.secrets.midtrans_server_key };
                 midtrans_body(id, *amount_idr, key)
             }
             Gateway::Xendit => xendit_body(id, &order, *amount_idr, purpose),
         };
-        let token = if is_forged { GUESSED } else { &self.secrets.xendit_callback_token };
+        let token = if is_forged { FORGED_SECRET } else { &self.secrets.xendit_callback_token };
         hyper::Request::builder()
             .method(Method::POST)
             .uri(format!("http://{}/v1/webhooks/{}", self.address, gateway.name()))
@@ -158,7 +158,7 @@ struct ErrorInfo {
 }
 
 /// 2xx counts as delivered, whatever the body says.
-fn promised() -> Outcome {
+fn bare_acknowledgement() -> Outcome {
     let answer = WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
     Outcome::Written(Written { receipt: Receipt::default(), answer })
 }
@@ -166,7 +166,7 @@ fn promised() -> Outcome {
 fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     let body: Body = serde_json::from_slice(body).unwrap_or_default();
     if status.is_success() {
-        return body.payment.as_ref().and_then(noticed).unwrap_or_else(promised);
+        return body.payment.as_ref().and_then(recorded_outcome).unwrap_or_else(bare_acknowledgement);
     }
     if let Some(error) = body.error {
         return outcome_of_info(&error.reason, &error.metadata);
@@ -179,7 +179,7 @@ fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     Outcome::Unknown { why: format!("{status} {}", body.outcome).into() }
 }
 
-fn noticed(payment: &Payment) -> Option<Outcome> {
+fn recorded_outcome(payment: &Payment) -> Option<Outcome> {
     let outcome = wire::payment_outcome(v1::PaymentOutcome::from_str_name(&payment.outcome)?.into())?;
     let place = Place { log_index: payment.log_index, offset: payment.offset };
     let receipt = Receipt { place, replayed: payment.replayed, term: payment.term };
@@ -190,7 +190,7 @@ fn noticed(payment: &Payment) -> Option<Outcome> {
 mod tests {
     use super::*;
 
-    fn told(status: u16, body: &str) -> Outcome {
+    fn classify(status: u16, body: &str) -> Outcome {
         outcome(StatusCode::from_u16(status).unwrap(), body.as_bytes())
     }
 
@@ -198,12 +198,12 @@ mod tests {
     fn success_is_acknowledgement_even_without_position() {
         let whole = r#"{"outcome":"refund_due","payment":{"outcome":"PAYMENT_OUTCOME_REFUND_DUE_WRONG_AMOUNT",
             "log_index":7,"offset":1,"replayed":true,"term":3}}"#;
-        let Outcome::Written(written) = told(200, whole) else { panic!("it is recorded") };
+        let Outcome::Written(written) = classify(200, whole) else { panic!("it is recorded") };
         let place = Place { log_index: 7, offset: 1 };
         assert_eq!(written.receipt, Receipt { place, replayed: true, term: 3 });
         assert_eq!(written.answer, WriteAnswer::Noticed { outcome: PaymentOutcome::WrongAmount });
         for body in ["", "{}", r#"{"outcome":"ignored"}"#, &whole.replace("WRONG", "RIGHT")] {
-            let Outcome::Written(written) = told(200, body) else { panic!("{body}: the gateway stops here") };
+            let Outcome::Written(written) = classify(200, body) else { panic!("{body}: the gateway stops here") };
             assert_eq!(written.receipt, Receipt::default());
         }
     }
@@ -211,14 +211,14 @@ mod tests {
     #[test]
     fn error_is_known_only_if_it_states_effect() {
         let retry = r#"{"error":{"reason":"NO_LEADER","domain":"stampede","metadata":{"effect":"retry"}}}"#;
-        assert!(matches!(told(503, retry), Outcome::NotDone { .. }));
-        assert!(matches!(told(503, &retry.replace("retry", "unknown")), Outcome::Unknown { .. }));
-        assert!(matches!(told(503, "{}"), Outcome::Unknown { .. }));
+        assert!(matches!(classify(503, retry), Outcome::NotDone { .. }));
+        assert!(matches!(classify(503, &retry.replace("retry", "unknown")), Outcome::Unknown { .. }));
+        assert!(matches!(classify(503, "{}"), Outcome::Unknown { .. }));
         let reused = r#"{"error":{"reason":"PAYMENT_ID_REUSED","metadata":{"effect":"none","field":"amount_idr",
             "log_index":"9","offset":"2","term":"4"}}}"#;
-        let Outcome::Refused { place, field, .. } = told(409, reused) else { panic!("it is refused") };
+        let Outcome::Refused { place, field, .. } = classify(409, reused) else { panic!("it is refused") };
         assert_eq!((place, &*field), (Some(Place { log_index: 9, offset: 2 }), "amount_idr"));
         let forged = Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
-        assert_eq!(told(401, r#"{"outcome":"forged","message":"no"}"#), forged);
+        assert_eq!(classify(401, r#"{"outcome":"forged","message":"no"}"#), forged);
     }
 }

@@ -14,19 +14,19 @@ use anyhow::{Context, bail, ensure};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use super::ask_status;
-use super::file::Taken;
-use super::process_state::{Exit, Life};
-use crate::host::undo::{Journal, Recall, Undo};
+use super::fetch_status;
+use super::file::UndoableCommand;
+use super::process_state::{Exit, ProcessState};
+use crate::host::undo::{Journal, Undo, UndoCommand};
 use crate::limits;
 
 /// How often to check whether a killed node still responds.
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
 #[derive(Clone)]
 pub(super) struct Runner {
-    pub(super) printed: PathBuf,
+    pub(super) output_path: PathBuf,
     pub(super) journal: Journal,
 }
 
@@ -39,7 +39,7 @@ impl Runner {
     pub(super) async fn run(&self, line: &[String]) -> anyhow::Result<()> {
         let shown = line.join(" ");
         let [program, arguments @ ..] = line else { bail!("the command is empty") };
-        let printed = File::options().create(true).append(true).open(&self.printed).context("opening commands.log")?;
+        let printed = File::options().create(true).append(true).open(&self.output_path).context("opening commands.log")?;
         let mut child = Command::new(program)
             .args(arguments)
             .stdin(Stdio::null())
@@ -51,7 +51,7 @@ impl Runner {
             .spawn()
             .with_context(|| format!("starting the command `{shown}`"))?;
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
-        let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.printed.display());
+        let (limit_s, log) = (limits::COMMAND_DEADLINE.as_secs(), self.output_path.display());
         let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: see {log}"))??;
         ensure!(status.success(), "the command `{shown}` failed with {status}: see {log}");
         Ok(())
@@ -59,19 +59,19 @@ impl Runner {
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(super) async fn run_to_be_recalled(&self, line: &[String], recall: &Recall) -> anyhow::Result<()> {
+    pub(super) async fn run_with_undo(&self, line: &[String], recall: &UndoCommand) -> anyhow::Result<()> {
         self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")?;
         self.run(line).await
     }
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(super) async fn recall(&self, recall: &Recall) -> anyhow::Result<()> {
+    pub(super) async fn undo(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.run(&recall.command).await?;
-        self.is_recalled(recall)
+        self.mark_undone(recall)
     }
 
-    fn is_recalled(&self, recall: &Recall) -> anyhow::Result<()> {
+    fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.journal.done(&Undo::Recall(recall.clone())).context("writing the undo journal")
     }
 }
@@ -80,51 +80,51 @@ impl Runner {
 pub(super) struct Commands {
     runner: Runner,
     /// `kill`, and `start` to undo it.
-    kill: Option<Taken>,
+    kill: Option<UndoableCommand>,
     /// `pause`, and `resume` to undo it.
-    pause: Option<Taken>,
+    pause: Option<UndoableCommand>,
     /// It was paused and not resumed.
     is_paused: AtomicBool,
 }
 
 impl Commands {
-    pub(super) fn new(runner: Runner, kill: Option<Taken>, pause: Option<Taken>) -> Self {
+    pub(super) fn new(runner: Runner, kill: Option<UndoableCommand>, pause: Option<UndoableCommand>) -> Self {
         Self { runner, kill, pause, is_paused: AtomicBool::new(false) }
     }
 
-    pub(super) async fn start(&self, life: &Life) -> anyhow::Result<()> {
+    pub(super) async fn start(&self, life: &ProcessState) -> anyhow::Result<()> {
         let (_, start) = self.kill.as_ref().context("the cluster file has no command for start")?;
-        self.runner.recall(start).await?;
-        life.has_begun(0)
+        self.runner.undo(start).await?;
+        life.record_start(0)
     }
 
     /// The process counts as exited once the node stops responding, or a different process
     /// responds.
-    pub(super) async fn kill(&self, life: &Life) -> anyhow::Result<bool> {
+    pub(super) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
         }
         let (kill, start) = self.kill.as_ref().context("the cluster file has no command for kill")?;
-        life.tell_to_end(true);
+        life.expect_exit(true);
         let begun = Instant::now();
-        self.runner.run_to_be_recalled(kill, start).await?;
+        self.runner.run_with_undo(kill, start).await?;
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
             // The kill has ended the pause too.
-            self.runner.is_recalled(resume)?;
+            self.runner.mark_undone(resume)?;
         }
-        tokio::spawn(wait_for_end(life.clone(), begun));
+        tokio::spawn(wait_for_exit(life.clone(), begun));
         Ok(true)
     }
 
-    pub(super) async fn pause(&self, life: &Life) -> anyhow::Result<bool> {
+    pub(super) async fn pause(&self, life: &ProcessState) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
         }
         let (pause, resume) = self.pause.as_ref().context("the cluster file has no command for pause")?;
         self.swap_paused(true);
-        self.runner.run_to_be_recalled(pause, resume).await?;
+        self.runner.run_with_undo(pause, resume).await?;
         Ok(true)
     }
 
@@ -132,7 +132,7 @@ impl Commands {
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
-            self.runner.recall(resume).await?;
+            self.runner.undo(resume).await?;
         }
         Ok(())
     }
@@ -143,19 +143,19 @@ impl Commands {
 }
 
 /// `begun` is when the kill began. A supervisor may have restarted the node since.
-async fn wait_for_end(life: Life, begun: Instant) {
+async fn wait_for_exit(life: ProcessState, begun: Instant) {
     let mut missed_polls = 0;
-    while missed_polls < limits::SILENT_LOOKS {
-        let status = ask_status(life.admin()).await;
+    while missed_polls < limits::MISSED_POLLS_UNTIL_DOWN {
+        let status = fetch_status(life.admin()).await;
         let is_another = |uptime_ms| u128::from(uptime_ms) < begun.elapsed().as_millis();
         match status {
             Some(status) if is_another(status.uptime_ms) => break,
             Some(_) => missed_polls = 0,
             None => missed_polls += 1,
         }
-        sleep(LOOK_PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
-    life.has_ended(Exit::UNSEEN, || ());
+    life.record_exit(Exit::UNKNOWN, || ());
 }
 
 #[cfg(test)]
@@ -171,21 +171,21 @@ mod tests {
     async fn undo_is_journalled_first_and_survives_failed_command() {
         let folder = tempfile::tempdir().unwrap();
         let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
-        let runner = Runner { printed: printed.clone(), journal };
-        let recall = Recall { what: "the kill of node 1".into(), command: line(&["true"]) };
-        let error = runner.run_to_be_recalled(&line(&["sh", "-c", "echo half; exit 3"]), &recall).await.unwrap_err();
+        let runner = Runner { output_path: printed.clone(), journal };
+        let recall = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
+        let error = runner.run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall).await.unwrap_err();
         assert!(error.to_string().contains("exit status: 3") && error.to_string().contains("commands.log"), "{error}");
         assert_eq!(std::fs::read_to_string(&printed).unwrap(), "half\n");
-        assert_eq!(undo::left(folder.path()).unwrap().len(), 1, "it may have had its effect");
-        runner.recall(&recall).await.unwrap();
-        assert!(undo::left(folder.path()).unwrap().is_empty());
+        assert_eq!(undo::pending(folder.path()).unwrap().len(), 1, "it may have had its effect");
+        runner.undo(&recall).await.unwrap();
+        assert!(undo::pending(folder.path()).unwrap().is_empty());
     }
 
     #[tokio::test]
     async fn command_returns_despite_background_process() {
         let folder = tempfile::tempdir().unwrap();
         let (printed, journal) = (folder.path().join("commands.log"), Journal::create(folder.path()).unwrap());
-        let runner = Runner { printed, journal };
+        let runner = Runner { output_path: printed, journal };
         let pid = folder.path().join("pid");
         let script = format!("sleep 600 & echo $! > {}", pid.display());
         runner.run(&line(&["sh", "-c", &script])).await.unwrap();

@@ -8,7 +8,7 @@ use toml::{Table, Value};
 
 use super::ports::Ports;
 use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::Door;
+use crate::host::network::Dialer;
 use crate::limits;
 use crate::scenario::merge;
 
@@ -36,7 +36,7 @@ impl Member {
         loopback(self.ports.metrics)
     }
 
-    pub(super) fn address(&self, door: Door) -> NodeAddress {
+    pub(super) fn address(&self, door: Dialer) -> NodeAddress {
         let Ports { client, admin, webhook, .. } = self.ports;
         let (client, admin, webhook) = (loopback(client), loopback(admin), loopback(webhook));
         NodeAddress { node: self.id, client, admin, webhook, door }

@@ -15,17 +15,17 @@ use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 
 use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::{Direction, Door};
-use crate::host::undo::{Confirmed, Recall};
+use crate::host::network::{Dialer, Direction};
+use crate::host::undo::{ConfirmedCommands, UndoCommand};
 use crate::model::serial_code::SerialCodes;
-use crate::scenario::{FaultKind, Hurt, Scenario, Share};
+use crate::scenario::{FaultEffect, FaultKind, Scenario, Share};
 
 /// A command line, and the command that undoes it.
-pub(super) type Taken = (Vec<String>, Recall);
+pub(super) type UndoableCommand = (Vec<String>, UndoCommand);
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Text {
+struct RawFile {
     /// The name that `Init` gives the cluster if it is not formed yet.
     #[serde(default = "default_name")]
     name: String,
@@ -75,15 +75,15 @@ pub struct ClusterFile {
     pub(super) serial_key: String,
     /// `None` if the file has no gateway secrets, so that no notification can be signed.
     pub(super) gateways: Option<GatewaySecrets>,
-    pub(super) nodes: Vec<FoundNode>,
-    pub(super) cuts: BTreeMap<Direction, Taken>,
+    pub(super) nodes: Vec<ExternalNode>,
+    pub(super) cuts: BTreeMap<Direction, UndoableCommand>,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct FoundNode {
+pub(super) struct ExternalNode {
     pub(super) address: NodeAddress,
-    pub(super) kill: Option<Taken>,
-    pub(super) pause: Option<Taken>,
+    pub(super) kill: Option<UndoableCommand>,
+    pub(super) pause: Option<UndoableCommand>,
 }
 
 impl ClusterFile {
@@ -97,7 +97,7 @@ impl ClusterFile {
     }
 
     fn parse(text: String, path: PathBuf) -> anyhow::Result<Self> {
-        let Text { name, serial_key_file, midtrans_keys_file, xendit_tokens_file, nodes: entries, commands } =
+        let RawFile { name, serial_key_file, midtrans_keys_file, xendit_tokens_file, nodes: entries, commands } =
             toml::from_str(&text)?;
         let ids: BTreeSet<u16> = entries.iter().map(|node| node.id).collect();
         ensure!(ids.len() == entries.len(), "nodes.id: two nodes have the same id");
@@ -112,7 +112,7 @@ impl ClusterFile {
             (None, None) => None,
             _ => bail!("midtrans_keys_file and xendit_tokens_file: give both or neither"),
         };
-        let nodes = entries.iter().map(|node| found(node, &commands)).collect::<anyhow::Result<_>>()?;
+        let nodes = entries.iter().map(|node| external_node(node, &commands)).collect::<anyhow::Result<_>>()?;
         let cuts = cuts(&entries, &commands)?;
         let serial_key = secret("serial_key_file", &serial_key_file)?;
         SerialCodes::from_hex(&serial_key).context("serial_key_file")?;
@@ -121,7 +121,7 @@ impl ClusterFile {
 
     /// The undo commands that this file authorises.
     #[must_use]
-    pub fn confirmed(&self) -> Confirmed {
+    pub fn confirmed(&self) -> ConfirmedCommands {
         let of_nodes = self.nodes.iter().flat_map(|node| node.kill.iter().chain(&node.pause));
         of_nodes.chain(self.cuts.values()).map(|(_, recall)| recall.command.clone()).collect()
     }
@@ -147,16 +147,16 @@ impl ClusterFile {
                 silent.unwrap_or_default()
             );
         }
-        scenario.faults.kinds().try_for_each(|kind| self.can(kind))
+        scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }
 
-    fn can(&self, kind: FaultKind) -> anyhow::Result<()> {
-        let has = |of: fn(&FoundNode) -> &Option<Taken>| self.nodes.iter().all(|node| of(node).is_some());
+    fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
+        let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| self.nodes.iter().all(|node| of(node).is_some());
         let (is_there, commands) = match kind.hurt() {
-            Hurt::Ends if !kind.is_orderly() => (has(|node| &node.kill), "kill and start"),
-            Hurt::Pauses => (has(|node| &node.pause), "pause and resume"),
-            Hurt::Cuts => (!self.cuts.is_empty(), "cut and heal"),
-            Hurt::StopsNotices | Hurt::SlowsNotices => return Ok(()),
+            FaultEffect::Ends if !kind.is_orderly() => (has(|node| &node.kill), "kill and start"),
+            FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
+            FaultEffect::Cuts => (!self.cuts.is_empty(), "cut and heal"),
+            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => return Ok(()),
             _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
         ensure!(is_there, "this cluster file has no command for {commands}, which {} needs", kind.name());
@@ -164,11 +164,11 @@ impl ClusterFile {
     }
 }
 
-fn found(node: &NodeEntry, commands: &Templates) -> anyhow::Result<FoundNode> {
+fn external_node(node: &NodeEntry, commands: &Templates) -> anyhow::Result<ExternalNode> {
     let id = node.id;
-    let values = values("", node);
+    let values = placeholders("", node);
     let taken = |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
-        taken(
+        undoable_command(
             names,
             does.as_ref().zip(undoes.as_ref()),
             does.is_some() != undoes.is_some(),
@@ -176,30 +176,30 @@ fn found(node: &NodeEntry, commands: &Templates) -> anyhow::Result<FoundNode> {
             format!("{what} of node {id}"),
         )
     };
-    let address = |name: &str, address: &str| resolved(address).with_context(|| format!("nodes.{name} of node {id}"));
-    Ok(FoundNode {
+    let address = |name: &str, address: &str| resolve_ipv4(address).with_context(|| format!("nodes.{name} of node {id}"));
+    Ok(ExternalNode {
         address: NodeAddress {
             node: id,
             client: address("client", &node.client)?,
             admin: address("admin", &node.admin)?,
             webhook: node.webhook.as_deref().map(|webhook| address("webhook", webhook)).transpose()?.unwrap_or_default(),
-            door: Door::default(),
+            door: Dialer::default(),
         },
         kill: taken(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
         pause: taken(["pause", "resume"], &commands.pause, &commands.resume, "the pause")?,
     })
 }
 
-fn cuts(nodes: &[NodeEntry], commands: &Templates) -> anyhow::Result<BTreeMap<Direction, Taken>> {
+fn cuts(nodes: &[NodeEntry], commands: &Templates) -> anyhow::Result<BTreeMap<Direction, UndoableCommand>> {
     let mut cuts = BTreeMap::new();
     for (from, to) in nodes.iter().flat_map(|from| nodes.iter().map(move |to| (from, to))) {
         if from.id == to.id {
             continue;
         }
-        let values = [values("from", from), values("to", to)].into_iter().flatten().collect();
+        let values = [placeholders("from", from), placeholders("to", to)].into_iter().flatten().collect();
         let (cut, heal) = (commands.cut.as_ref(), commands.heal.as_ref());
         let what = format!("the cut from node {} to node {}", from.id, to.id);
-        let taken = taken(["cut", "heal"], cut.zip(heal), cut.is_some() != heal.is_some(), &values, what)?;
+        let taken = undoable_command(["cut", "heal"], cut.zip(heal), cut.is_some() != heal.is_some(), &values, what)?;
         cuts.extend(taken.map(|taken| ((from.id, to.id), taken)));
     }
     Ok(cuts)
@@ -207,7 +207,7 @@ fn cuts(nodes: &[NodeEntry], commands: &Templates) -> anyhow::Result<BTreeMap<Di
 
 /// The values of a node's placeholders. `side` is `from` or `to` in a link command, and empty
 /// otherwise.
-fn values(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
+fn placeholders(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
     let name = |name: &str| if side.is_empty() { name.to_owned() } else { format!("{side}.{name}") };
     let id = if side.is_empty() { "id".to_owned() } else { side.to_owned() };
     let variables = node.variables.iter().map(|(key, value)| (name(key), value.clone()));
@@ -215,26 +215,26 @@ fn values(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
 }
 
 /// Expands a command and its undo command. `is_half` means that the file has only one of the two.
-fn taken(
+fn undoable_command(
     names: [&str; 2],
     templates: Option<(&Template, &Template)>,
     is_half: bool,
     values: &BTreeMap<String, String>,
     what: String,
-) -> anyhow::Result<Option<Taken>> {
+) -> anyhow::Result<Option<UndoableCommand>> {
     let [does, undoes] = names;
     ensure!(!is_half, "commands.{does} and commands.{undoes}: give both or neither, because one undoes the other");
     let Some((one, other)) = templates else { return Ok(None) };
     let line = |name: &str, template: &Template| {
         ensure!(!template.is_empty(), "commands.{name} is empty");
-        let words = template.iter().map(|word| filled(word, values)).collect::<anyhow::Result<Vec<_>>>();
+        let words = template.iter().map(|word| expand(word, values)).collect::<anyhow::Result<Vec<_>>>();
         words.with_context(|| format!("commands.{name}, for {what}"))
     };
     let (one, command) = (line(does, one)?, line(undoes, other)?);
-    Ok(Some((one, Recall { what, command })))
+    Ok(Some((one, UndoCommand { what, command })))
 }
 
-fn filled(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<String> {
+fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<String> {
     let mut whole = String::new();
     let mut rest = word;
     while let Some(at) = rest.find(['{', '}']) {
@@ -255,7 +255,7 @@ fn filled(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
 }
 
 /// Resolves to an IPv4 address, because the tool's sockets are IPv4.
-fn resolved(address: &str) -> anyhow::Result<String> {
+fn resolve_ipv4(address: &str) -> anyhow::Result<String> {
     let mut addresses = address.to_socket_addrs().with_context(|| format!("{address:?} is not a resolvable host:port"))?;
     let found = addresses.find(SocketAddr::is_ipv4);
     Ok(found.with_context(|| format!("{address:?} has no IPv4 address"))?.to_string())
@@ -319,11 +319,11 @@ mod tests {
         let (cut, heal) = &file.cuts[&(1, 3)];
         assert!(words(cut).contains("drill@10.0.0.13") && words(cut).contains("-s 10.0.0.11"), "at the receiver: {cut:?}");
         assert_eq!(heal.what, "the cut from node 1 to node 3");
-        assert_eq!((file.cuts.len(), filled("{{.State}}", &BTreeMap::new()).unwrap()), (6, "{.State}".to_owned()));
+        assert_eq!((file.cuts.len(), expand("{{.State}}", &BTreeMap::new()).unwrap()), (6, "{.State}".to_owned()));
         for (word, expected) in
             [("{hots}", "is unknown; expected one of"), ("{id", "unmatched brace"), ("}", "unmatched brace")]
         {
-            let error = format!("{:#}", filled(word, &[("host".to_owned(), String::new())].into()).unwrap_err());
+            let error = format!("{:#}", expand(word, &[("host".to_owned(), String::new())].into()).unwrap_err());
             assert!(error.contains(expected), "{error}");
         }
     }

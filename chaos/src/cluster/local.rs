@@ -13,11 +13,11 @@ use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
 use super::Binaries;
-use super::process_state::{Exit, Life};
+use super::process_state::{Exit, ProcessState};
 use crate::host::disk::Disk;
 use crate::host::network::Namespace;
-use crate::host::resources::Group;
-use crate::host::undo::{Identity, Journal, Undo};
+use crate::host::resources::ControlGroup;
+use crate::host::undo::{Journal, ProcessIdentity, Undo};
 
 /// A node's files and its metrics address.
 pub(super) struct Files {
@@ -30,44 +30,49 @@ pub(super) struct Files {
 }
 
 /// Resources that the tool created for this node, if the scenario needs them.
-pub(super) struct Own {
+pub(super) struct NodeResources {
     pub(super) disk: Option<Disk>,
     /// The network namespace, if the node is not in the host's network.
     pub(super) namespace: Option<Namespace>,
     /// The control group that limits its resources.
-    pub(super) group: Option<Group>,
+    pub(super) group: Option<ControlGroup>,
 }
 
-pub(super) struct Local {
+pub(super) struct LocalProcess {
     pub(super) binaries: Binaries,
     pub(super) files: Files,
-    pub(super) own: Own,
+    pub(super) resources: NodeResources,
     pub(super) journal: Journal,
 }
 
-impl Local {
+impl LocalProcess {
     /// The path of the node's standard error.
-    pub(super) fn told(&self) -> PathBuf {
+    pub(super) fn stderr_path(&self) -> PathBuf {
         self.files.directory.join("stderr.log")
     }
 
-    pub(super) fn start(&self, life: &Life, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
-        tokio::spawn(self.begin(life, environment, arguments)?);
+    pub(super) fn start(&self, life: &ProcessState, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
+        tokio::spawn(self.launch(life, environment, arguments)?);
         Ok(())
     }
 
     /// Starts a process that is expected to exit, possibly at once.
-    pub(super) fn start_to_end(&self, life: &Life, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
-        let ends = self.begin(life, environment, arguments)?;
-        life.tell_to_end(true);
+    pub(super) fn start_expecting_exit(
+        &self,
+        life: &ProcessState,
+        environment: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> anyhow::Result<()> {
+        let ends = self.launch(life, environment, arguments)?;
+        life.expect_exit(true);
         tokio::spawn(ends);
         Ok(())
     }
 
     /// Spawns the process, and returns a future that waits for its exit.
-    fn begin(
+    fn launch(
         &self,
-        life: &Life,
+        life: &ProcessState,
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
@@ -82,38 +87,38 @@ impl Local {
             .current_dir(&self.files.directory)
             .stdin(Stdio::piped())
             .stdout(append_to(&self.files.directory.join("stdout.log"))?)
-            .stderr(append_to(&self.told())?)
+            .stderr(append_to(&self.stderr_path())?)
             .process_group(0)
             .kill_on_drop(true);
-        let child = spawn(&mut command, self.own.namespace.as_ref())
+        let child = spawn(&mut command, self.resources.namespace.as_ref())
             .with_context(|| format!("starting {}", self.binaries.node.display()))?;
         let pid = child.id().context("the process exited during start-up")?;
-        let undo = Undo::Kill(Identity::of(pid).context("the process exited during start-up")?);
+        let undo = Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
         self.journal.will(&undo).context("writing the undo journal")?;
-        if let Some(group) = &self.own.group {
+        if let Some(group) = &self.resources.group {
             group.take_in(pid)?;
         }
-        life.has_begun(pid)?;
-        Ok(wait_for_end(child, life.clone(), self.journal.clone(), undo))
+        life.record_start(pid)?;
+        Ok(wait_for_exit(child, life.clone(), self.journal.clone(), undo))
     }
 }
 
 /// Sends a signal that is expected to terminate the process.
 ///
 /// # Errors
-/// As [`send`].
-pub(super) fn end_by(life: &Life, signal: Signal) -> anyhow::Result<()> {
-    let was_expected = life.tell_to_end(true);
-    let sent = send(life, signal);
+/// As [`send_signal`].
+pub(super) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
+    let was_expected = life.expect_exit(true);
+    let sent = send_signal(life, signal);
     if sent.is_err() {
-        life.tell_to_end(was_expected);
+        life.expect_exit(was_expected);
     }
     sent
 }
 
 /// # Errors
 /// The process is not running.
-pub(super) fn send(life: &Life, signal: Signal) -> anyhow::Result<()> {
+pub(super) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
     let pid = life.pid().with_context(|| format!("node {} is not running", life.node()))?;
     let pid = Pid::from_raw(i32::try_from(pid).context("the process id exceeds 31 bits")?);
     nix::sys::signal::kill(pid, signal).with_context(|| format!("sending {signal} to node {}", life.node()))
@@ -134,13 +139,13 @@ fn append_to(path: &Path) -> anyhow::Result<Stdio> {
 }
 
 /// Owns the process: when this task is dropped, the process is killed.
-async fn wait_for_end(mut child: Child, life: Life, journal: Journal, undo: Undo) {
+async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, undo: Undo) {
     // `wait` would close standard input, which stops the node.
     let lifeline = child.stdin.take();
     let status = child.wait().await.ok();
-    life.is_gone();
+    life.mark_gone();
     drop(lifeline);
     let exit = Exit { code: status.and_then(|status| status.code()), signal: status.as_ref().and_then(ExitStatus::signal) };
     // If the journal write fails, `heal` only tries to kill a process that is already gone.
-    life.has_ended(exit, || drop(journal.done(&undo)));
+    life.record_exit(exit, || drop(journal.done(&undo)));
 }

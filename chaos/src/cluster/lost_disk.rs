@@ -16,7 +16,7 @@ impl Node {
     pub fn lose_disk(&self) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "cannot wipe the disk of node {} while it is running", self.id());
         let local = self.local()?;
-        undo::empty(&local.files.data, &local.journal)
+        undo::wipe(&local.files.data, &local.journal)
     }
 
     /// Removes the id from the node's configuration, and starts it with this join token.
@@ -29,6 +29,6 @@ impl Node {
         let path = &local.files.config;
         let file = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
         std::fs::write(path, config::without_id(&file)?).with_context(|| format!("writing {}", path.display()))?;
-        local.start(self.life(), &[], &["--join", token])
+        local.start(self.state(), &[], &["--join", token])
     }
 }

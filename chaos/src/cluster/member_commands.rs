@@ -8,9 +8,9 @@ use serde::Deserialize;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::NotThere;
+use super::NodeUnavailable;
 use super::config::{Member, loopback};
-use crate::host::undo::{Identity, Journal, Undo};
+use crate::host::undo::{Journal, ProcessIdentity, Undo};
 use crate::limits;
 
 pub struct MemberCommands {
@@ -40,9 +40,9 @@ impl MemberCommands {
     /// Runs `member add`, and returns a join token for one node.
     ///
     /// # Errors
-    /// [`NotThere`] if the command failed. Any other error means that it could not be run.
+    /// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
     pub async fn add(&self) -> anyhow::Result<String> {
-        let printed = self.give(&["add"]).await?;
+        let printed = self.run(&["add"]).await?;
         let added: Added = serde_json::from_slice(&printed).context("parsing the output of `stampede member add`")?;
         Ok(added.token)
     }
@@ -54,11 +54,11 @@ impl MemberCommands {
     /// As [`Self::add`].
     pub async fn replace(&self, old: u64, new: u64) -> anyhow::Result<()> {
         let (old, new, wait) = (old.to_string(), new.to_string(), format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs()));
-        self.give(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
+        self.run(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
     }
 
     /// Runs a `member` subcommand, and returns its output.
-    async fn give(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
+    async fn run(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
         let shown = format!("stampede member {}", arguments.join(" "));
         let child = Command::new(&self.program)
             .arg("member")
@@ -74,23 +74,24 @@ impl MemberCommands {
             .spawn()
             .with_context(|| format!("starting `{shown}`"))?;
         let pid = child.id().context("the new process has no id")?;
-        let undo = Undo::Kill(Identity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
+        let undo = Undo::Kill(ProcessIdentity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
         self.journal.will(&undo).context("writing the undo journal")?;
         let ended = timeout(limits::MEMBER_COMMAND_DEADLINE, child.wait_with_output()).await;
-        let late = |_| NotThere(format!("`{shown}` did not finish within {} s", limits::MEMBER_COMMAND_DEADLINE.as_secs()));
+        let late =
+            |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", limits::MEMBER_COMMAND_DEADLINE.as_secs()));
         let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
         self.journal.done(&undo).context("writing the undo journal")?;
         if status.success() {
             return Ok(stdout);
         }
-        Err(NotThere(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+        Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::undo::left;
+    use crate::host::undo::pending;
 
     /// Commands whose program runs `script`: the shell takes `member` for a script in its working
     /// directory.
@@ -110,16 +111,19 @@ mod tests {
         assert!(told().starts_with("add --output json"), "{}", told());
         commands.replace(3, 4).await.unwrap();
         assert!(told().starts_with("replace 3 --with 4 --wait") && told().contains("--confirm drill"), "{}", told());
-        assert!(left(folder.path()).unwrap().is_empty());
+        assert!(pending(folder.path()).unwrap().is_empty());
     }
 
     #[tokio::test]
     async fn refusal_blames_cluster_and_missing_binary_blames_tool() {
         let (_folder, refused) = commands("echo 'error: QUORUM_AT_RISK' >&2; exit 5");
         let error = refused.replace(3, 4).await.unwrap_err();
-        assert!(error.is::<NotThere>() && error.to_string().contains("exit status: 5: error: QUORUM_AT_RISK"), "{error}");
+        assert!(
+            error.is::<NodeUnavailable>() && error.to_string().contains("exit status: 5: error: QUORUM_AT_RISK"),
+            "{error}"
+        );
         let (_folder, mut gone) = commands("");
         gone.program = "/nobody".into();
-        assert!(!gone.add().await.unwrap_err().is::<NotThere>());
+        assert!(!gone.add().await.unwrap_err().is::<NodeUnavailable>());
     }
 }

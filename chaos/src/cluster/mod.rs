@@ -31,9 +31,9 @@ use tonic::transport::Channel;
 use crate::client::{GatewaySecrets, NodeAddress, channel};
 use crate::history::{Recorder, RunFolder};
 use crate::host::disk::Disk;
-use crate::host::network::{self, Door, Network};
-use crate::host::resources::Group;
-use crate::host::undo::{Confirmed, Journal};
+use crate::host::network::{self, Dialer, Network};
+use crate::host::resources::ControlGroup;
+use crate::host::undo::{ConfirmedCommands, Journal};
 use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole as WireRole};
@@ -43,10 +43,10 @@ use crate::scenario::{BackEnd, Scenario};
 use crate::host::watchdog::Watchdog;
 pub use file::ClusterFile;
 pub use links::Links;
-use local::{Files, Local, Own};
+use local::{Files, LocalProcess, NodeResources};
 pub use member_commands::MemberCommands;
 use node::Control;
-pub use node::{Clock, Node, NotThere};
+pub use node::{Clock, Node, NodeUnavailable};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 
@@ -67,9 +67,9 @@ pub enum Nodes {
 impl Nodes {
     /// The undo commands that may be run against these nodes.
     #[must_use]
-    pub fn confirmed(&self) -> Confirmed {
+    pub fn confirmed(&self) -> ConfirmedCommands {
         match self {
-            Self::Started(_) => Confirmed::default(),
+            Self::Started(_) => ConfirmedCommands::default(),
             Self::Found { file, .. } => file.confirmed(),
         }
     }
@@ -100,7 +100,7 @@ pub struct Cluster {
     /// The cluster's name.
     name: String,
     /// Whether the scenario uses the nodes' `drill-controls`.
-    are_controlled: bool,
+    uses_drill_controls: bool,
     /// Keeps other drills off a local node's ports while it is down.
     _ports: Option<ports::Claim>,
     /// Undoes whatever is left when the last handle to its pipe is dropped.
@@ -148,14 +148,14 @@ impl Cluster {
             };
             let data = disk.as_ref().map_or(directory.as_path(), Disk::at).join(config::DATA_DIRECTORY);
             let group = match scenario.needs_groups() {
-                true => Some(Group::make(&root, member.id, scenario.cluster.cpu, journal.clone())?),
+                true => Some(ControlGroup::make(&root, member.id, scenario.cluster.cpu, journal.clone())?),
                 false => None,
             };
             let text = config::node_file(member, &members, &dial, &data, &secrets, &scenario.cluster.config)?;
             let files = Files { config: directory.join("node.toml"), metrics: member.metrics(), directory, data };
             std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
-            let (address, own) = (member.address(Door::to(namespace.as_ref())), Own { disk, namespace, group });
-            let local = Local { binaries: binaries.clone(), files, own, journal: journal.clone() };
+            let (address, own) = (member.address(Dialer::to(namespace.as_ref())), NodeResources { disk, namespace, group });
+            let local = LocalProcess { binaries: binaries.clone(), files, resources: own, journal: journal.clone() };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
         let name = "drill".to_owned();
@@ -168,7 +168,7 @@ impl Cluster {
             serial_key,
             gateways: GatewaySecrets::default(),
             name,
-            are_controlled: scenario.faults.need_controls(),
+            uses_drill_controls: scenario.faults.need_controls(),
             _ports: Some(claim),
             _watchdog: watchdog,
         })
@@ -182,7 +182,7 @@ impl Cluster {
     /// already been used.
     pub async fn form(&self, scenario: &Scenario) -> anyhow::Result<()> {
         if self.links.is_some() {
-            return self.join(scenario).await;
+            return self.form_external(scenario).await;
         }
         for node in &self.nodes {
             node.start().await?;
@@ -274,7 +274,7 @@ impl Cluster {
     /// clocks. Every node responds when this returns.
     ///
     /// # Errors
-    /// [`NotThere`] if a node does not come up. Any other error means that the tool itself failed.
+    /// [`NodeUnavailable`] if a node does not come up. Any other error means that the tool itself failed.
     pub async fn heal(&self) -> anyhow::Result<()> {
         if let Some(network) = &self.network {
             network.heal()?;
@@ -303,7 +303,7 @@ impl Cluster {
         }
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
-            if self.are_controlled {
+            if self.uses_drill_controls {
                 node.set_clock(Clock::RIGHT).await?;
                 node.arm(None).await?;
                 node.will_go_on();
@@ -393,7 +393,7 @@ async fn make_network(
 }
 
 /// Requests a node's status once.
-pub(crate) async fn ask_status(mut admin: AdminClient) -> Option<GetStatusResponse> {
+pub(crate) async fn fetch_status(mut admin: AdminClient) -> Option<GetStatusResponse> {
     let answer = tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
@@ -401,11 +401,11 @@ pub(crate) async fn ask_status(mut admin: AdminClient) -> Option<GetStatusRespon
 /// Served only by builds with `drill-controls`.
 pub(crate) type DrillClient = DrillServiceClient<Channel>;
 
-pub(crate) fn drill_client(address: &str, door: &Door) -> DrillClient {
+pub(crate) fn drill_client(address: &str, door: &Dialer) -> DrillClient {
     DrillServiceClient::new(channel(address, door))
 }
 
-pub(crate) fn admin_client(address: &str, door: &Door) -> AdminClient {
+pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminClient {
     AdminServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 

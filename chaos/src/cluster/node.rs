@@ -16,13 +16,13 @@ use nix::sys::signal::Signal;
 use tonic::{Code, Status};
 
 use super::commands::Commands;
-use super::local::{self, Local};
-use super::process_state::{Exit, Life, UnexpectedExit};
-use super::{AdminClient, DrillClient, admin_client, ask_status, drill_client};
+use super::local::{self, LocalProcess};
+use super::process_state::{Exit, ProcessState, UnexpectedExit};
+use super::{AdminClient, DrillClient, admin_client, drill_client, fetch_status};
 use crate::client::{NodeAddress, channel};
 use crate::history::{Footprint, Recorder};
 use crate::host::disk::Disk;
-use crate::host::resources::{Group, descriptors, footprint};
+use crate::host::resources::{ControlGroup, descriptors, footprint};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, TriggerSnapshotRequest};
 use crate::proto::drill::{ArmCrashPointRequest, SetClockRequest};
@@ -49,11 +49,11 @@ impl Clock {
 /// from a fault or a heal blames the tool.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct NotThere(pub String);
+pub struct NodeUnavailable(pub String);
 
 /// The way in which a node's process is started, killed and paused.
 pub(super) enum Control {
-    Local(Local),
+    Local(LocalProcess),
     Commands(Commands),
 }
 
@@ -61,15 +61,15 @@ pub struct Node {
     address: NodeAddress,
     drill: DrillClient,
     control: Control,
-    life: Life,
+    state: ProcessState,
 }
 
 impl Node {
     pub(super) fn new(address: NodeAddress, control: Control, recorder: Recorder) -> Self {
         let admin = admin_client(&address.admin, &address.door);
         let drill = drill_client(&address.admin, &address.door);
-        let life = Life::new(address.node, admin, recorder);
-        Self { address, drill, control, life }
+        let life = ProcessState::new(address.node, admin, recorder);
+        Self { address, drill, control, state: life }
     }
 
     #[must_use]
@@ -91,7 +91,7 @@ impl Node {
         self.local().ok().map(|local| local.files.metrics.as_str())
     }
 
-    pub(super) fn local(&self) -> anyhow::Result<&Local> {
+    pub(super) fn local(&self) -> anyhow::Result<&LocalProcess> {
         match &self.control {
             Control::Local(local) => Ok(local),
             Control::Commands(_) => bail!("node {} was not started by this tool", self.id()),
@@ -111,44 +111,44 @@ impl Node {
 
     #[must_use]
     pub fn admin(&self) -> AdminClient {
-        self.life.admin()
+        self.state.admin()
     }
 
-    pub(super) fn life(&self) -> &Life {
-        &self.life
+    pub(super) fn state(&self) -> &ProcessState {
+        &self.state
     }
 
     pub async fn status(&self) -> Option<GetStatusResponse> {
-        ask_status(self.admin()).await
+        fetch_status(self.admin()).await
     }
 
     #[must_use]
     pub fn is_running(&self) -> bool {
-        self.life.is_running()
+        self.state.is_running()
     }
 
     #[must_use]
     pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.life.unexpected_exits()
+        self.state.unexpected_exits()
     }
 
     /// Whether the node is down after an exit that the tool did not cause.
     #[must_use]
     pub fn ended_by_itself(&self) -> bool {
-        self.life.ended_by_itself()
+        self.state.exited_unexpectedly()
     }
 
     /// Records that an external node is already running.
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(super) fn was_found(&self) -> anyhow::Result<()> {
-        self.life.has_begun(0)
+    pub(super) fn mark_running(&self) -> anyhow::Result<()> {
+        self.state.record_start(0)
     }
 
     /// Whether a process with this uptime was started by something other than the tool.
-    pub(super) fn is_another(&self, uptime_ms: u64) -> bool {
-        self.life.is_another(uptime_ms)
+    pub(super) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
+        self.state.was_restarted_externally(uptime_ms)
     }
 
     /// # Errors
@@ -156,8 +156,8 @@ impl Node {
     pub async fn start(&self) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "node {} is already running", self.id());
         match &self.control {
-            Control::Local(local) => local.start(&self.life, &[], &[]),
-            Control::Commands(commands) => commands.start(&self.life).await,
+            Control::Local(local) => local.start(&self.state, &[], &[]),
+            Control::Commands(commands) => commands.start(&self.state).await,
         }
     }
 
@@ -167,7 +167,7 @@ impl Node {
     /// As [`Self::start`].
     pub fn start_armed(&self, point: CrashPoint) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "node {} is already running", self.id());
-        self.local()?.start_to_end(&self.life, &[(CRASH_POINT, point.name())], &[])
+        self.local()?.start_expecting_exit(&self.state, &[(CRASH_POINT, point.name())], &[])
     }
 
     /// Starts the node with a `section.key=value` that it must refuse by exiting.
@@ -176,20 +176,20 @@ impl Node {
     /// As [`Self::start`].
     pub fn start_wrongly(&self, setting: &str) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "node {} is already running", self.id());
-        self.local()?.start_to_end(&self.life, &[], &["--set", setting])
+        self.local()?.start_expecting_exit(&self.state, &[], &["--set", setting])
     }
 
     /// # Errors
     /// The node exited, or did not respond in time.
-    pub async fn wait_ready(&self, deadline: Duration) -> Result<(), NotThere> {
+    pub async fn wait_ready(&self, deadline: Duration) -> Result<(), NodeUnavailable> {
         let id = self.id();
-        match self.life.wait_ready(deadline).await {
+        match self.state.wait_ready(deadline).await {
             Some(true) => Ok(()),
             Some(false) => {
-                let hint = self.local().map(|local| format!(": see {}", local.told().display())).unwrap_or_default();
-                Err(NotThere(format!("node {id} exited{hint}")))
+                let hint = self.local().map(|local| format!(": see {}", local.stderr_path().display())).unwrap_or_default();
+                Err(NodeUnavailable(format!("node {id} exited{hint}")))
             }
-            None => Err(NotThere(format!("node {id} did not respond within {} s", deadline.as_secs()))),
+            None => Err(NodeUnavailable(format!("node {id} did not respond within {} s", deadline.as_secs()))),
         }
     }
 
@@ -199,7 +199,7 @@ impl Node {
     /// The node is external.
     pub fn stop(&self) -> anyhow::Result<bool> {
         self.local()?;
-        Ok(local::end_by(&self.life, Signal::SIGTERM).is_ok())
+        Ok(local::terminate(&self.state, Signal::SIGTERM).is_ok())
     }
 
     /// Sends SIGKILL, or runs the `kill` command, without waiting. Returns whether the node was
@@ -209,8 +209,8 @@ impl Node {
     /// The command failed.
     pub async fn kill(&self) -> anyhow::Result<bool> {
         match &self.control {
-            Control::Local(_) => Ok(local::end_by(&self.life, Signal::SIGKILL).is_ok()),
-            Control::Commands(commands) => commands.kill(&self.life).await,
+            Control::Local(_) => Ok(local::terminate(&self.state, Signal::SIGKILL).is_ok()),
+            Control::Commands(commands) => commands.kill(&self.state).await,
         }
     }
 
@@ -220,8 +220,8 @@ impl Node {
     /// The command failed.
     pub async fn pause(&self) -> anyhow::Result<bool> {
         match &self.control {
-            Control::Local(_) => Ok(local::send(&self.life, Signal::SIGSTOP).is_ok()),
-            Control::Commands(commands) => commands.pause(&self.life).await,
+            Control::Local(_) => Ok(local::send_signal(&self.state, Signal::SIGSTOP).is_ok()),
+            Control::Commands(commands) => commands.pause(&self.state).await,
         }
     }
 
@@ -234,7 +234,7 @@ impl Node {
             Control::Local(_) => {
                 // If the node has exited meanwhile, that is reported, and the supervisor restarts
                 // it.
-                let _exited = local::send(&self.life, Signal::SIGCONT);
+                let _exited = local::send_signal(&self.state, Signal::SIGCONT);
                 Ok(())
             }
             Control::Commands(commands) => commands.resume().await,
@@ -244,19 +244,19 @@ impl Node {
     /// The node's own disk, if the scenario needs one.
     #[must_use]
     pub fn disk(&self) -> Option<&Disk> {
-        self.local().ok()?.own.disk.as_ref()
+        self.local().ok()?.resources.disk.as_ref()
     }
 
     /// The node's resource use, or `None` if it is down or external.
     pub async fn footprint(&self) -> Option<Footprint> {
-        let (data, pid) = (self.data().ok()?.to_owned(), self.life.pid()?);
+        let (data, pid) = (self.data().ok()?.to_owned(), self.state.pid()?);
         tokio::task::spawn_blocking(move || footprint::of(pid, &data)).await.ok()?
     }
 
     /// The node's control group, if the scenario needs one.
     #[must_use]
-    pub fn group(&self) -> Option<&Group> {
-        self.local().ok()?.own.group.as_ref()
+    pub fn group(&self) -> Option<&ControlGroup> {
+        self.local().ok()?.resources.group.as_ref()
     }
 
     /// Allows the node `spare` more descriptors than it has open. Returns the new limit, or `None`
@@ -267,13 +267,13 @@ impl Node {
     pub fn leave_descriptors(&self, spare: u32) -> anyhow::Result<Option<u64>> {
         self.local()?;
         // This fails if the process is exiting just now.
-        Ok(self.life.pid().and_then(|pid| descriptors::leave(pid, spare).ok()))
+        Ok(self.state.pid().and_then(|pid| descriptors::limit_to_spare(pid, spare).ok()))
     }
 
     /// Whether the node has no descriptor left below `limit`.
     #[must_use]
     pub fn is_short_of_descriptors(&self, limit: u64) -> bool {
-        self.life.pid().is_some_and(|pid| descriptors::are_gone(pid, limit).unwrap_or_default())
+        self.state.pid().is_some_and(|pid| descriptors::are_exhausted(pid, limit).unwrap_or_default())
     }
 
     /// Restores the descriptor limit with which the node started.
@@ -282,7 +282,7 @@ impl Node {
     /// The node is external, or the kernel refuses.
     pub fn lift_descriptors(&self) -> anyhow::Result<()> {
         self.local()?;
-        match self.life.pid().map(descriptors::lift) {
+        match self.state.pid().map(descriptors::lift) {
             Some(Err(error)) if self.is_running() => Err(error),
             // The limit ended with the process.
             _ => Ok(()),
@@ -296,37 +296,39 @@ impl Node {
         // The request has no serial, so a working node responds with `INVALID_ARGUMENT`.
         let asked = tokio::time::timeout(limits::STATUS_DEADLINE, public.verify_serial(VerifySerialRequest::default()));
         let is_answer = |status: &Status| status.code() == Code::InvalidArgument;
-        let (clients, operators) = tokio::join!(asked, ask_status(admin_client(admin, door)));
+        let (clients, operators) = tokio::join!(asked, fetch_status(admin_client(admin, door)));
         operators.is_some() && clients.is_ok_and(|answer| answer.as_ref().err().is_none_or(is_answer))
     }
 
     /// Marks the next exit as expected, although no signal is sent.
     pub fn will_end(&self) {
-        self.life.tell_to_end(true);
+        self.state.expect_exit(true);
     }
 
     /// Whether the node is expected to exit, and so not to respond.
     #[must_use]
     pub fn is_told_to_end(&self) -> bool {
-        self.life.is_told_to_end()
+        self.state.is_exit_expected()
     }
 
     /// Marks an exit as unexpected again.
     pub fn will_go_on(&self) {
-        self.life.tell_to_end(false);
+        self.state.expect_exit(false);
     }
 
     /// Makes the node abort when it next reaches `point`. `None` disarms it.
     ///
     /// # Errors
     /// The node does not respond, or was built without `drill-controls`.
-    pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NotThere> {
+    pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NodeUnavailable> {
         let mut drill = self.drill.clone();
         let armed = drill.arm_crash_point(ArmCrashPointRequest { point: point.map_or("", CrashPoint::name).to_owned() });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, armed).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NotThere(format!("node {} refused the crash point: {}", self.id(), status.message()))),
-            Err(_) => Err(NotThere(format!("node {} did not respond to ArmCrashPoint", self.id()))),
+            Ok(Err(status)) => {
+                Err(NodeUnavailable(format!("node {} refused the crash point: {}", self.id(), status.message())))
+            }
+            Err(_) => Err(NodeUnavailable(format!("node {} did not respond to ArmCrashPoint", self.id()))),
         }
     }
 
@@ -343,14 +345,14 @@ impl Node {
 
     /// # Errors
     /// The node does not respond, or was built without `drill-controls`.
-    pub async fn set_clock(&self, clock: Clock) -> Result<(), NotThere> {
+    pub async fn set_clock(&self, clock: Clock) -> Result<(), NodeUnavailable> {
         let (id, Clock { ahead_ms, gain_ppm }) = (self.id(), clock);
         let mut drill = self.drill.clone();
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NotThere(format!("node {id} did not set its clock: {}", status.message()))),
-            Err(_) => Err(NotThere(format!("node {id} did not respond to SetClock"))),
+            Ok(Err(status)) => Err(NodeUnavailable(format!("node {id} did not set its clock: {}", status.message()))),
+            Err(_) => Err(NodeUnavailable(format!("node {id} did not respond to SetClock"))),
         }
     }
 
@@ -360,7 +362,7 @@ impl Node {
     /// It cannot be read.
     pub fn last_words(&self) -> anyhow::Result<String> {
         const LAST_BYTES: u64 = 4 << 10;
-        let path = self.local()?.told();
+        let path = self.local()?.stderr_path();
         let mut file = File::open(&path).with_context(|| format!("opening {}", path.display()))?;
         let from = file.metadata()?.len().saturating_sub(LAST_BYTES);
         file.seek(SeekFrom::Start(from))?;
@@ -371,6 +373,6 @@ impl Node {
 
     /// Waits for the process to exit. Returns `None` if it does not within `deadline`.
     pub async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
-        self.life.wait_down(deadline).await
+        self.state.wait_down(deadline).await
     }
 }

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{AdminClient, ask_status};
+use super::{AdminClient, fetch_status};
 use crate::history::{ProcessEvent, ProcessStep, Record, Recorder};
 use crate::limits;
 
@@ -24,7 +24,7 @@ pub struct Exit {
 
 impl Exit {
     /// The exit of an external process, whose status the tool cannot see.
-    pub(super) const UNSEEN: Self = Self { code: None, signal: None };
+    pub(super) const UNKNOWN: Self = Self { code: None, signal: None };
 
     #[must_use]
     pub fn is_success(&self) -> bool {
@@ -64,7 +64,7 @@ pub(super) enum Process {
 
 /// A shared handle to a node's process state. Clones are cheap.
 #[derive(Clone)]
-pub(super) struct Life {
+pub(super) struct ProcessState {
     node: u16,
     admin: AdminClient,
     recorder: Recorder,
@@ -74,22 +74,22 @@ pub(super) struct Life {
 struct Shared {
     process: watch::Sender<Process>,
     /// The process is expected to exit.
-    told_to_end: AtomicBool,
+    exit_expected: AtomicBool,
     /// The last process exited unexpectedly.
-    ended_by_itself: AtomicBool,
+    exited_unexpectedly: AtomicBool,
     unexpected: Mutex<Vec<UnexpectedExit>>,
     /// When the current process first responded.
-    answered: Mutex<Option<Instant>>,
+    first_response: Mutex<Option<Instant>>,
 }
 
-impl Life {
+impl ProcessState {
     pub(super) fn new(node: u16, admin: AdminClient, recorder: Recorder) -> Self {
         let shared = Shared {
             process: watch::Sender::new(Process::Down(None)),
-            told_to_end: AtomicBool::new(false),
-            ended_by_itself: AtomicBool::new(false),
+            exit_expected: AtomicBool::new(false),
+            exited_unexpectedly: AtomicBool::new(false),
             unexpected: Mutex::default(),
-            answered: Mutex::default(),
+            first_response: Mutex::default(),
         };
         Self { node, admin, recorder, shared: Arc::new(shared) }
     }
@@ -115,17 +115,17 @@ impl Life {
         if let Process::Up { pid, .. } = self.process() { Some(pid) } else { None }
     }
 
-    pub(super) fn is_told_to_end(&self) -> bool {
-        self.shared.told_to_end.load(Ordering::SeqCst)
+    pub(super) fn is_exit_expected(&self) -> bool {
+        self.shared.exit_expected.load(Ordering::SeqCst)
     }
 
     /// Sets whether an exit is expected, and returns the previous value.
-    pub(super) fn tell_to_end(&self, is_expected: bool) -> bool {
-        self.shared.told_to_end.swap(is_expected, Ordering::SeqCst)
+    pub(super) fn expect_exit(&self, is_expected: bool) -> bool {
+        self.shared.exit_expected.swap(is_expected, Ordering::SeqCst)
     }
 
-    pub(super) fn ended_by_itself(&self) -> bool {
-        !self.is_running() && self.shared.ended_by_itself.load(Ordering::SeqCst)
+    pub(super) fn exited_unexpectedly(&self) -> bool {
+        !self.is_running() && self.shared.exited_unexpectedly.load(Ordering::SeqCst)
     }
 
     pub(super) fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
@@ -136,42 +136,42 @@ impl Life {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(super) fn has_begun(&self, pid: u32) -> anyhow::Result<()> {
-        self.tell_to_end(false);
-        self.set_answered(None);
-        self.shared.ended_by_itself.store(false, Ordering::SeqCst);
+    pub(super) fn record_start(&self, pid: u32) -> anyhow::Result<()> {
+        self.expect_exit(false);
+        self.set_first_response(None);
+        self.shared.exited_unexpectedly.store(false, Ordering::SeqCst);
         self.shared.process.send_replace(Process::Up { pid, ready: false });
         self.recorder.record(self.event(ProcessStep::Started { pid }))?;
-        tokio::spawn(self.clone().wait_for_answer(pid));
+        tokio::spawn(self.clone().wait_for_first_response(pid));
         Ok(())
     }
 
     /// Whether a process with this uptime is newer than the one that the tool last started or
     /// found, so that something else must have started it.
-    pub(super) fn is_another(&self, uptime_ms: u64) -> bool {
-        let answered = *self.shared.answered.lock();
+    pub(super) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
+        let answered = *self.shared.first_response.lock();
         answered.is_some_and(|answered| is_younger(uptime_ms, answered.elapsed()))
     }
 
-    fn set_answered(&self, at: Option<Instant>) {
-        *self.shared.answered.lock() = at;
+    fn set_first_response(&self, at: Option<Instant>) {
+        *self.shared.first_response.lock() = at;
     }
 
     /// Call this before anything slow: a signal to the old process id could now hit another
     /// process.
-    pub(super) fn is_gone(&self) {
+    pub(super) fn mark_gone(&self) {
         self.shared.process.send_replace(Process::Gone);
     }
 
     /// Records an exit, then calls `and_then` for related bookkeeping. The node can be restarted
     /// when this returns.
-    pub(super) fn has_ended(&self, exit: Exit, and_then: impl FnOnce()) {
+    pub(super) fn record_exit(&self, exit: Exit, and_then: impl FnOnce()) {
         let Exit { code, signal } = exit;
         // A closed history ends the run elsewhere.
         let _closed = self.recorder.record(self.event(ProcessStep::Exited { code, signal }));
         and_then();
-        if !self.is_told_to_end() {
-            self.shared.ended_by_itself.store(true, Ordering::SeqCst);
+        if !self.is_exit_expected() {
+            self.shared.exited_unexpectedly.store(true, Ordering::SeqCst);
             let unexpected = UnexpectedExit { node: self.node, exit };
             self.shared.unexpected.lock().push(unexpected);
         }
@@ -198,9 +198,9 @@ impl Life {
     }
 
     /// A node counts as healthy from its first response.
-    async fn wait_for_answer(self, pid: u32) {
+    async fn wait_for_first_response(self, pid: u32) {
         while self.process() == (Process::Up { pid, ready: false }) {
-            if ask_status(self.admin()).await.is_some() {
+            if fetch_status(self.admin()).await.is_some() {
                 let is_still_this = self.shared.process.send_if_modified(|process| {
                     let is_still_this = *process == Process::Up { pid, ready: false };
                     if is_still_this {
@@ -209,7 +209,7 @@ impl Life {
                     is_still_this
                 });
                 if is_still_this {
-                    self.set_answered(Some(Instant::now()));
+                    self.set_first_response(Some(Instant::now()));
                     let _closed = self.recorder.record(self.event(ProcessStep::Ready));
                 }
                 return;

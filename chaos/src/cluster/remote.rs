@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, bail, ensure};
 
 use super::commands::{Commands, Runner};
-use super::file::{ClusterFile, FoundNode};
+use super::file::{ClusterFile, ExternalNode};
 use super::links::Links;
 use super::node::Control;
 use super::{Cluster, Node};
@@ -30,8 +30,8 @@ impl Cluster {
         std::fs::write(root.join("cluster.toml"), &file.text).context("saving a copy of the cluster file")?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog = Watchdog::start(tool, &root, Some(&file.path)).context("starting the watchdog")?;
-        let runner = Runner { printed: root.join("commands.log"), journal };
-        let node = |found: &FoundNode| {
+        let runner = Runner { output_path: root.join("commands.log"), journal };
+        let node = |found: &ExternalNode| {
             let commands = Commands::new(runner.clone(), found.kill.clone(), found.pause.clone());
             Node::new(found.address.clone(), Control::Commands(commands), recorder.clone())
         };
@@ -43,7 +43,7 @@ impl Cluster {
             serial_key: file.serial_key.clone(),
             gateways: file.gateways.clone().unwrap_or_default(),
             name: file.name.clone(),
-            are_controlled: false,
+            uses_drill_controls: false,
             _ports: None,
             _watchdog: watchdog,
         })
@@ -54,9 +54,9 @@ impl Cluster {
     /// # Errors
     /// A node does not respond or has a different id, the cluster has other members, or it has
     /// already been used.
-    pub(super) async fn join(&self, scenario: &Scenario) -> anyhow::Result<()> {
+    pub(super) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
-            node.was_found()?;
+            node.mark_running()?;
         }
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
@@ -86,7 +86,7 @@ impl Cluster {
     /// process exit, so it infers this from the uptime.
     pub async fn started_by_others(&self) -> Vec<String> {
         let statuses = self.statuses().await;
-        let another = statuses.into_iter().filter(|(id, status)| self.node(*id).is_another(status.uptime_ms));
+        let another = statuses.into_iter().filter(|(id, status)| self.node(*id).was_restarted_externally(status.uptime_ms));
         another.map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool")).collect()
     }
 }

@@ -48,7 +48,7 @@ impl BackEnd {
         }
     }
 
-    const fn meaning(self) -> &'static str {
+    const fn description(self) -> &'static str {
         match self {
             Self::Signals => "kill, stop and pause processes",
             Self::Network(scenario::BackEnd::Proxies) => "cut, delay and flap links between nodes, per direction, on loopback",
@@ -92,7 +92,7 @@ impl BackEnd {
 
 /// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
-    BackEnd::ALL.into_iter().filter(|one| one.is_used_by(scenario)).map(|one| (one.name(), one.meaning())).collect()
+    BackEnd::ALL.into_iter().filter(|one| one.is_used_by(scenario)).map(|one| (one.name(), one.description())).collect()
 }
 
 fn probe_signals() -> anyhow::Result<()> {
@@ -125,7 +125,7 @@ pub fn missing(scenario: &Scenario, node: &Path) -> Option<String> {
     let used = BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(scenario));
     let why = |back_end: BackEnd| {
         let error = back_end.probe(node).err()?;
-        Some(format!("{} ({}): {error:#}", back_end.name(), back_end.meaning()))
+        Some(format!("{} ({}): {error:#}", back_end.name(), back_end.description()))
     };
     used.into_iter().find_map(why)
 }
@@ -138,7 +138,7 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
     for back_end in BackEnd::ALL {
         let probed = back_end.probe(node);
         let told = probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
-        say!("  {:<11} {:<88} {told}", back_end.name(), back_end.meaning());
+        say!("  {:<11} {:<88} {told}", back_end.name(), back_end.description());
         missing.extend(probed.is_err().then_some(back_end));
     }
     say!("scenarios");

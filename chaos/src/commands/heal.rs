@@ -9,7 +9,7 @@ use anyhow::Context;
 
 use crate::checks::verdict::Exit;
 use crate::history::folder::DRILLS;
-use crate::host::undo::{self, Confirmed, Healed};
+use crate::host::undo::{self, ConfirmedCommands, Healed};
 use crate::limits;
 use crate::say;
 
@@ -18,11 +18,11 @@ use crate::say;
 ///
 /// # Errors
 /// The folder is not there, or cannot be read.
-pub fn heal_and_print(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Exit> {
+pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Exit> {
     let (mut is_clean, mut at_work) = (true, 0);
     for run in runs(folder)? {
         let name = run.display();
-        let healed = match healed(&run, confirmed) {
+        let healed = match heal_if_idle(&run, confirmed) {
             Ok(Some(healed)) => healed,
             Ok(None) => {
                 say!("at work  {name}");
@@ -45,8 +45,8 @@ pub fn heal_and_print(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Ex
 }
 
 /// Returns `None` if the run is still in progress.
-fn healed(run: &Path, confirmed: &Confirmed) -> anyhow::Result<Option<Healed>> {
-    if undo::is_at_work(run)? { Ok(None) } else { undo::heal(run, limits::ORPHANS_SHOWN, confirmed).map(Some) }
+fn heal_if_idle(run: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Option<Healed>> {
+    if undo::is_run_active(run)? { Ok(None) } else { undo::heal(run, limits::ORPHAN_WAIT, confirmed).map(Some) }
 }
 
 /// Finds the runs: the folder itself, its children, and the trials of a `shrink` in it. The default
@@ -94,13 +94,13 @@ mod tests {
         assert_eq!(runs(&folder.path().join("one")).unwrap(), [folder.path().join("one")]);
         assert!(runs(&folder.path().join("none")).is_err(), "a mistyped name is not a clean machine");
         assert_eq!(
-            heal_and_print(folder.path(), &Confirmed::default()).unwrap(),
+            heal_and_print(folder.path(), &ConfirmedCommands::default()).unwrap(),
             Exit::Inconclusive,
             "this process is at work on them"
         );
         std::fs::write(folder.path().join("one/undo.jsonl"), "no line of a journal\n").unwrap();
         assert_eq!(
-            heal_and_print(folder.path(), &Confirmed::default()).unwrap(),
+            heal_and_print(folder.path(), &ConfirmedCommands::default()).unwrap(),
             Exit::Residue,
             "a corrupt journal may hide leftovers"
         );

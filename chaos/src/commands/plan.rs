@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::commands::doctor;
 use crate::faults;
 use crate::faults::plan::PlannedFault;
-use crate::scenario::{BackEnd, Hurt, Scenario};
+use crate::scenario::{BackEnd, FaultEffect, Scenario};
 
 #[must_use]
 pub fn plan(scenario: &Scenario, seed: u64) -> String {
@@ -59,7 +59,7 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
     let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
     writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
     write_undo(text, scenario)?;
-    if scenario.faults.kinds().any(|kind| kind.hurt() == Hurt::LosesDisks) {
+    if scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::LosesDisks) {
         writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
     }
     let guards = &scenario.guards;
@@ -97,13 +97,13 @@ fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault
 }
 
 fn write_undo(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
-    let has = |hurt: Hurt| scenario.faults.kinds().any(|kind| kind.hurt() == hurt);
+    let has = |hurt: FaultEffect| scenario.faults.kinds().any(|kind| kind.hurt() == hurt);
     let steps = [
-        (has(Hurt::Pauses), "paused nodes are resumed"),
+        (has(FaultEffect::Pauses), "paused nodes are resumed"),
         (scenario.faults.need_network(), "links are healed"),
-        (has(Hurt::WrongsClocks), "clocks are reset"),
+        (has(FaultEffect::WrongsClocks), "clocks are reset"),
         (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
-        (has(Hurt::StallsDisks) || has(Hurt::SlowsDisks), "frozen disks are thawed"),
+        (has(FaultEffect::StallsDisks) || has(FaultEffect::SlowsDisks), "frozen disks are thawed"),
         (true, "at the end all nodes are stopped and their data is removed"),
         (scenario.faults.need_disks(), "their disks are unmounted"),
         (scenario.network.back_end != BackEnd::Proxies, "their network namespaces are removed"),

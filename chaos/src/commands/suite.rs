@@ -18,8 +18,8 @@ use crate::limits;
 use crate::run;
 use crate::run::drill::drill_failing_on;
 use crate::run::interrupt::Interrupt;
-use crate::run::outcome::Judgement;
-use crate::run::progress::Live;
+use crate::run::outcome::RunResult;
+use crate::run::progress::ProgressMode;
 use crate::say;
 use crate::scenario::{BUILT_IN, Scenario};
 
@@ -43,7 +43,7 @@ impl Options {
 /// One job for every two cores. Three nodes and the tool use two thirds of two cores, so a second
 /// drill on them can make V14 fail.
 #[must_use]
-pub fn jobs_here() -> u16 {
+pub fn default_jobs() -> u16 {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     u16::try_from(cores / 2).unwrap_or(limits::JOBS_MAX).clamp(1, limits::JOBS_MAX)
 }
@@ -100,8 +100,8 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
     let all = can_run.iter().map(|(scenario, text)| (scenario, *text)).flat_map(planned);
     let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.scenario.alone);
     let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt);
-    let mut done = side_by_side(beside, options.jobs, one_run);
-    done.extend(side_by_side(alone, 1, one_run));
+    let mut done = run_concurrently(beside, options.jobs, one_run);
+    done.extend(run_concurrently(alone, 1, one_run));
     if done.iter().any(|one| one.exit == Exit::Interrupted) {
         return Ok(Exit::Interrupted);
     }
@@ -125,7 +125,7 @@ fn print_objectives(done: &[Done]) {
 }
 
 /// One line on a run that passed, with the objectives that it did not meet.
-fn passed(judgement: &Judgement) -> String {
+fn passed(judgement: &RunResult) -> String {
     match (&judgement.verdict, &judgement.folder) {
         (Some(verdict), Some(folder)) if verdict.only_objectives_failed().is_some() => {
             format!("safety held, objectives {} ({})", verdict.objectives_text(), folder.display())
@@ -140,7 +140,7 @@ fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
 }
 
 /// Runs `jobs` at a time, starting them in order. A worker stops after an interrupted run.
-fn side_by_side<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
+fn run_concurrently<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
     let (waiting, done) = (Mutex::new(runs.into_iter()), Mutex::new(Vec::new()));
     // The lock is released before the run starts.
     let next = || waiting.lock().next();
@@ -164,7 +164,7 @@ fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &In
     let command = format!("stampede-chaos run {name} --seed {seed}{}", fail_on.flag());
     let (scenario, text) = (one.scenario.clone(), one.text.to_owned());
     let nodes = Nodes::Started(options.binaries.clone());
-    let options = run::Options { scenario, text, seed, out: None, nodes, live: Live::Nothing, metrics: None, command };
+    let options = run::Options { scenario, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
     let result = drill_failing_on(fail_on, &options, interrupt);
     let objectives = result.as_ref().ok().and_then(|(_, judgement)| judgement.verdict.as_ref()?.objectives);
     let (exit, told) = match result {
@@ -191,14 +191,14 @@ mod tests {
     use super::*;
 
     /// A generous allowance for each run to start nodes, resolve unknowns, drain, scan and check.
-    const BESIDE_BUYERS: Duration = Duration::from_secs(7);
+    const RUN_OVERHEAD: Duration = Duration::from_secs(7);
 
     /// Two cores run one drill at a time.
     #[test]
     fn full_suite_fits_ninety_minutes_on_two_cores() {
         let lengths = BUILT_IN.map(|(_, text)| {
             let scenario = Scenario::parse(text).unwrap();
-            scenario.traffic_length() + scenario.stay_max() + BESIDE_BUYERS
+            scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD
         });
         let minutes = 3 * lengths.iter().sum::<Duration>().as_secs() / 60;
         assert!(minutes < 90, "{minutes} minutes");
@@ -224,7 +224,7 @@ mod tests {
     #[test]
     fn jobs_limits_concurrency() {
         let (at_work, most, meet) = (AtomicUsize::new(0), AtomicUsize::new(0), Barrier::new(3));
-        let done = side_by_side((0..9).collect(), 3, |number| {
+        let done = run_concurrently((0..9).collect(), 3, |number| {
             most.fetch_max(at_work.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             // Each run waits until three are in progress.
             meet.wait();
@@ -239,7 +239,7 @@ mod tests {
 
     #[test]
     fn interrupt_skips_the_remaining_runs() {
-        let ended = side_by_side((0..9).collect(), 1, |number| {
+        let ended = run_concurrently((0..9).collect(), 1, |number| {
             done(number, if number == 2 { Exit::Interrupted } else { Exit::Violated })
         });
         assert_eq!(ended.iter().map(|one| one.what.as_str()).collect::<Vec<_>>(), ["0", "1", "2"]);

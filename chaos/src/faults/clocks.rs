@@ -3,22 +3,22 @@
 use anyhow::ensure;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Strike, Target, until};
-use crate::cluster::{Clock, Node, NotThere};
+use super::{Injection, Target, poll_until};
+use crate::cluster::{Clock, Node, NodeUnavailable};
 use crate::history::FaultStage;
 use crate::limits;
 use crate::scenario::{FaultKind, Span};
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// Takes effect when the node confirms the change.
-    pub(super) async fn wrong_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let wrong = self.wrong_clock();
+    pub(super) async fn skew_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
+        let wrong = self.skewed_clock();
         let mut hit = Vec::new();
         for target in targets {
             // A node that does not respond now is skipped.
             if self.cluster.node(target.node).set_clock(wrong).await.is_ok() {
-                self.note(FaultStage::Injected, *target)?;
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Injected, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
                 hit.push(*target);
             }
         }
@@ -33,17 +33,17 @@ impl Strike<'_> {
             let node = self.cluster.node(target.node);
             let is_right = || async { node.set_clock(Clock::RIGHT).await.is_ok() };
             ensure!(
-                until(limits::READY_DEADLINE, is_right).await,
-                NotThere(format!("failed to reset the clock of node {}", node.id()))
+                poll_until(limits::READY_DEADLINE, is_right).await,
+                NodeUnavailable(format!("failed to reset the clock of node {}", node.id()))
             );
         }
         for target in &hit {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(!hit.is_empty())
     }
 
-    fn wrong_clock(&self) -> Clock {
+    fn skewed_clock(&self) -> Clock {
         let offset_ms = i64::try_from(self.fault.parameters.offset.map_or(0, Span::ms)).unwrap_or(i64::MAX);
         let lasts_ms = i64::try_from(self.fault.lasts_ms).unwrap_or(i64::MAX).max(1);
         match self.fault.kind {

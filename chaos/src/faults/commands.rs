@@ -3,7 +3,7 @@
 use anyhow::Context;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Strike, Target, partitions, target, until};
+use super::{Injection, Target, partitions, poll_until, target};
 use crate::cluster::Node;
 use crate::history::FaultStage;
 use crate::host::network::Direction;
@@ -11,10 +11,10 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::scenario::FaultKind;
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// The tool cannot see the traffic, so this takes effect when a node has lost its leader or the
     /// term has changed.
-    pub(super) async fn cut_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(super) async fn partition_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let links = self.cluster.links().context("the cluster file has no commands.cut and commands.heal")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         let directions: Vec<Direction> =
@@ -23,12 +23,12 @@ impl Strike<'_> {
         links.cut(&directions).await?;
         let (begun, lasts) = (Instant::now(), self.fault.lasts());
         for target in targets {
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
         }
-        let took_effect = until(lasts, || async { is_felt(&self.cluster.statuses().await, term) }).await;
+        let took_effect = poll_until(lasts, || async { partition_is_visible(&self.cluster.statuses().await, term) }).await;
         if took_effect {
             for target in targets {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
             }
         }
         if self.fault.kind == FaultKind::FlapFollower {
@@ -42,13 +42,13 @@ impl Strike<'_> {
         sleep_until(begun + lasts).await;
         links.join().await?;
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
 }
 
-fn is_felt(statuses: &[(u16, GetStatusResponse)], term: u64) -> bool {
+fn partition_is_visible(statuses: &[(u16, GetStatusResponse)], term: u64) -> bool {
     statuses.iter().any(|(_, status)| !status.hears_leader || status.term > term)
 }
 
@@ -59,9 +59,9 @@ mod tests {
     #[test]
     fn partition_is_visible_as_lost_leader_or_new_term() {
         let status = |hears_leader, term| (1, GetStatusResponse { hears_leader, term, ..GetStatusResponse::default() });
-        assert!(!is_felt(&[status(true, 3), status(true, 3)], 3));
-        assert!(is_felt(&[status(true, 3), status(false, 3)], 3));
-        assert!(is_felt(&[status(true, 3), status(true, 4)], 3));
-        assert!(!is_felt(&[status(true, 3)], 3), "a response may be late");
+        assert!(!partition_is_visible(&[status(true, 3), status(true, 3)], 3));
+        assert!(partition_is_visible(&[status(true, 3), status(false, 3)], 3));
+        assert!(partition_is_visible(&[status(true, 3), status(true, 4)], 3));
+        assert!(!partition_is_visible(&[status(true, 3)], 3), "a response may be late");
     }
 }

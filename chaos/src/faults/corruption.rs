@@ -8,21 +8,21 @@ use std::path::PathBuf;
 use anyhow::Context;
 use tokio::time::sleep;
 
-use super::{Strike, Target, kill};
+use super::{Injection, Target, kill};
 use crate::cluster::collect;
 use crate::cluster::{Exit, Node};
 use crate::history::FaultStage;
-use crate::host::bit_flip::{Damage, tear};
+use crate::host::bit_flip::{BitFlips, tear};
 use crate::limits;
 use crate::scenario::FaultKind;
 
 /// The node's exit code for corrupt data on its disk (`docs/cli.md`).
 const STORAGE_CORRUPT: i32 = 21;
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the
     /// files, at start-up or on reading them. Corrupt bytes that are never read were not in use.
-    pub(super) async fn damage(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn corrupt(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
@@ -30,16 +30,16 @@ impl Strike<'_> {
                 continue;
             }
             let (database, wal_is_synced) = self.database(node)?;
-            let Some(damage) = Damage::draw(&database, wal_is_synced, self.fault.choice)? else {
+            let Some(damage) = BitFlips::draw(&database, wal_is_synced, self.fault.choice)? else {
                 node.start().await?;
-                self.until_there(*target).await?;
+                self.wait_healed(*target).await?;
                 continue;
             };
             damage.turn_over()?;
-            self.note(FaultStage::Injected, *target)?;
-            let ended = self.reads_all(node).await?;
+            self.record_stage(FaultStage::Injected, *target)?;
+            let ended = self.start_and_read_all(node).await?;
             if ended.is_some_and(|exit| exit.code == Some(STORAGE_CORRUPT)) {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
                 sleep(self.fault.lasts()).await;
             } else if let Some(exit) = ended {
@@ -51,7 +51,7 @@ impl Strike<'_> {
             if ended.is_some() {
                 node.start().await?;
             }
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
@@ -61,12 +61,12 @@ impl Strike<'_> {
         if !kill(node).await? {
             return Ok(false);
         }
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         tear(&node.data()?.join("log"), self.fault.choice)?;
-        self.note(FaultStage::Effective, target)?;
+        self.record_stage(FaultStage::Effective, target)?;
         sleep(self.fault.lasts()).await;
         node.start().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(true)
     }
 
@@ -81,13 +81,13 @@ impl Strike<'_> {
     }
 
     /// Starts the node and makes it read all its data. Returns its exit, if it exited.
-    async fn reads_all(&self, node: &Node) -> anyhow::Result<Option<Exit>> {
+    async fn start_and_read_all(&self, node: &Node) -> anyhow::Result<Option<Exit>> {
         node.start().await?;
         node.will_end();
         if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
-            collect::read_through(node, self.recorder, self.log).await?;
+            collect::read_all_data(node, self.recorder, self.log).await?;
         }
-        let ended = node.wait_down(limits::DAMAGE_TOLD).await;
+        let ended = node.wait_down(limits::CORRUPTION_EXIT_TIMEOUT).await;
         if ended.is_none() {
             node.will_go_on();
         }

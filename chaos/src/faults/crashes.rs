@@ -9,8 +9,8 @@ use rand_chacha::ChaCha8Rng;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use super::{LOOK_PAUSE, Strike, Target, kill, until};
-use crate::cluster::{Exit, Node, NotThere};
+use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
+use crate::cluster::{Exit, Node, NodeUnavailable};
 use crate::history::FaultStage;
 use crate::limits;
 use crate::proto::admin::TransferLeaderRequest;
@@ -21,18 +21,18 @@ const SIGABRT: i32 = 6;
 
 /// The part of a leadership transfer in which the leader is killed: the successor is asked, and
 /// starts an election.
-const HANDOVER_US: u32 = 1_500;
+const HANDOVER_WINDOW_US: u32 = 1_500;
 /// How often to check whether the transfer has begun.
-const HANDOVER_LOOK_PAUSE: Duration = Duration::from_micros(100);
+const HANDOVER_POLL_INTERVAL: Duration = Duration::from_micros(100);
 
 /// The steps of a snapshot install: received, verified, switched to.
-const OF_AN_INSTALL: [CrashPoint; 3] = [
+const INSTALL_CRASH_POINTS: [CrashPoint; 3] = [
     CrashPoint::named("snapshot.receive.before_finish"),
     CrashPoint::named("snapshot.install.before_switch"),
     CrashPoint::named("snapshot.install.after_switch"),
 ];
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// Takes effect when the process aborts at the crash point. A process that does not reach it in
     /// time is killed, which does not count.
     pub(super) async fn crash(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
@@ -49,18 +49,18 @@ impl Strike<'_> {
                 }
                 continue;
             }
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             if point.is_of_snapshots() {
                 // The process may abort before it responds.
                 let _aborted = node.trigger_snapshot().await;
             }
-            if aborts(node, point, limits::CRASH_POINT_REACHED).await? {
-                self.note(FaultStage::Effective, *target)?;
+            if wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await? {
+                self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
             }
             sleep(self.fault.lasts()).await;
             node.start().await?;
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
@@ -75,31 +75,31 @@ impl Strike<'_> {
             if !node.kill().await? {
                 continue;
             }
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
             sleep(self.fault.lasts()).await;
-            let mut interrupted = self.until_purged(status.last_log_index).await;
-            for point in OF_AN_INSTALL {
+            let mut interrupted = self.wait_purged(status.last_log_index).await;
+            for point in INSTALL_CRASH_POINTS {
                 if interrupted {
                     node.start_armed(point)?;
-                    interrupted = aborts(node, point, limits::CRASH_POINT_REACHED).await?;
+                    interrupted = wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await?;
                 }
             }
             if interrupted {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
             }
             node.start().await?;
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
 
     /// Waits until all other nodes have purged their logs beyond `index`, so that only a snapshot
     /// has the next entries.
-    async fn until_purged(&self, index: u64) -> bool {
+    async fn wait_purged(&self, index: u64) -> bool {
         let running = || self.cluster.nodes().iter().filter(|node| node.is_running());
-        until(limits::PURGED_WITHIN, || async {
+        poll_until(limits::PURGED_WITHIN, || async {
             for node in running() {
                 let _next_poll_retries = node.trigger_snapshot().await;
             }
@@ -116,34 +116,34 @@ impl Strike<'_> {
         let mut admin = node.admin();
         let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
         // The runtime's timers have millisecond resolution, and a transfer takes only a few.
-        let has_begun = block_in_place(|| self.until_handover_is_under_way(node, target.term, || handing_over.is_finished()))?;
+        let has_begun = block_in_place(|| self.wait_mid_handover(node, target.term, || handing_over.is_finished()))?;
         let is_in_the_middle = has_begun && !handing_over.is_finished();
         handing_over.abort();
         if !node.kill().await? {
             return Ok(false);
         }
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
         if is_in_the_middle {
-            self.note(FaultStage::Effective, target)?;
+            self.record_stage(FaultStage::Effective, target)?;
         }
         sleep(self.fault.lasts()).await;
         node.start().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(is_in_the_middle)
     }
 
     /// Blocks until a random moment after the node has logged the start of the transfer. Returns
     /// false if it never did.
-    fn until_handover_is_under_way(&self, node: &Node, term: u64, is_answered: impl Fn() -> bool) -> anyhow::Result<bool> {
-        let end = Instant::now() + limits::HANDOVER_BEGUN;
-        while !says_handover_has_begun(&node.last_words()?, term) {
+    fn wait_mid_handover(&self, node: &Node, term: u64, is_answered: impl Fn() -> bool) -> anyhow::Result<bool> {
+        let end = Instant::now() + limits::HANDOVER_START_TIMEOUT;
+        while !logged_handover_begun(&node.last_words()?, term) {
             if is_answered() || Instant::now() >= end {
                 return Ok(false);
             }
-            std::thread::sleep(HANDOVER_LOOK_PAUSE);
+            std::thread::sleep(HANDOVER_POLL_INTERVAL);
         }
-        std::thread::sleep(Duration::from_micros((self.fault.choice % HANDOVER_US).into()));
+        std::thread::sleep(Duration::from_micros((self.fault.choice % HANDOVER_WINDOW_US).into()));
         Ok(true)
     }
 
@@ -154,7 +154,7 @@ impl Strike<'_> {
         if !kill(node).await? {
             return Ok(false);
         }
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         let mut rng = ChaCha8Rng::seed_from_u64(self.fault.choice.into());
         let (end, mut took_effect) = (Instant::now() + self.fault.lasts(), false);
         while Instant::now() < end {
@@ -162,42 +162,44 @@ impl Strike<'_> {
             let is_starting = node.wait_ready(rng.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();
             ensure!(
                 kill(node).await?,
-                NotThere(format!("fault {}: node {} exited during start-up", self.fault.number, target.node))
+                NodeUnavailable(format!("fault {}: node {} exited during start-up", self.fault.number, target.node))
             );
             if is_starting && !std::mem::replace(&mut took_effect, true) {
-                self.note(FaultStage::Effective, target)?;
+                self.record_stage(FaultStage::Effective, target)?;
             }
         }
         node.start().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(took_effect)
     }
 }
 
 /// `cluster-config/monitoring/log.md` has the event.
-fn says_handover_has_begun(log_tail: &str, term: u64) -> bool {
+fn logged_handover_begun(log_tail: &str, term: u64) -> bool {
     let mut lines = log_tail.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     lines.any(|line| line["event"] == "hand_over_begun" && line["term"] == term)
 }
 
 /// Distinguishes a crash point from other aborts: the process logs the point just before it exits.
 /// An earlier process's message precedes this one's start-up lines.
-fn says_where(log_tail: &str, point: CrashPoint) -> bool {
+fn logged_crash_point(log_tail: &str, point: CrashPoint) -> bool {
     const LINES: usize = 3;
     let said = format!("crash point {}", point.name());
     log_tail.lines().rev().take(LINES).any(|line| line == said)
 }
 
 /// Returns whether the process aborted at `point`. The process is gone either way.
-async fn aborts(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Result<bool> {
+async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> anyhow::Result<bool> {
     let end = Instant::now() + within;
     while Instant::now() < end {
-        match node.wait_down(LOOK_PAUSE).await {
-            Some(Exit { signal: Some(SIGABRT), .. }) if says_where(&node.last_words()?, point) => return Ok(true),
+        match node.wait_down(POLL_INTERVAL).await {
+            Some(Exit { signal: Some(SIGABRT), .. }) if logged_crash_point(&node.last_words()?, point) => return Ok(true),
             Some(exit) => {
-                return Err(
-                    NotThere(format!("node {} exited with {exit} instead of aborting at its crash point", node.id())).into()
-                );
+                return Err(NodeUnavailable(format!(
+                    "node {} exited with {exit} instead of aborting at its crash point",
+                    node.id()
+                ))
+                .into());
             }
             None => {}
         }
@@ -219,7 +221,7 @@ mod tests {
             "\n",
             r#"{"event":"stopped","term":5}"#
         );
-        assert!(says_handover_has_begun(words, 4) && !says_handover_has_begun(words, 5));
+        assert!(logged_handover_begun(words, 4) && !logged_handover_begun(words, 5));
     }
 
     #[test]
@@ -227,12 +229,12 @@ mod tests {
         let point = CrashPoint::named("log.append.before_done");
         let armed = "WARN a drill armed a crash point point=\"log.append.before_done\"\n";
         let started = "INFO a\nINFO b\nINFO c\nINFO d\n";
-        assert!(says_where(&format!("{armed}crash point log.append.before_done\n"), point));
-        assert!(!says_where(armed, point), "it was armed, and aborted for another reason");
+        assert!(logged_crash_point(&format!("{armed}crash point log.append.before_done\n"), point));
+        assert!(!logged_crash_point(armed, point), "it was armed, and aborted for another reason");
         assert!(
-            !says_where(&format!("crash point log.append.before_done\n{started}{armed}"), point),
+            !logged_crash_point(&format!("crash point log.append.before_done\n{started}{armed}"), point),
             "an earlier process said it"
         );
-        assert!(!says_where("crash point log.append.before_done_twice\n", point));
+        assert!(!logged_crash_point("crash point log.append.before_done_twice\n", point));
     }
 }

@@ -4,7 +4,7 @@ use anyhow::Context;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::{Strike, Target, kill, until};
+use super::{Injection, Target, kill, poll_until};
 use crate::cluster::{Exit, Node};
 use crate::history::{FaultStage, NodeRole, wire};
 use crate::host::disk::Disk;
@@ -16,12 +16,12 @@ use crate::scenario::FaultKind;
 pub(super) const STORAGE_IO: i32 = 20;
 
 /// A leader with low disk space steps down. If all disks are low, new orders are rejected.
-fn acts_on_low_disks(kind: FaultKind, status: &GetStatusResponse) -> bool {
+fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
     let leads = wire::node_role(status.role) == NodeRole::Leader;
     status.disk_low && if kind == FaultKind::LowDiskAll { status.refuses_new_orders } else { !leads }
 }
 
-impl Strike<'_> {
+impl Injection<'_> {
     fn disk_of(&self, target: Target) -> anyhow::Result<(&Node, &Disk)> {
         let node = self.cluster.node(target.node);
         Ok((node, node.disk().context("this fault needs a disk that the tool created")?))
@@ -33,16 +33,16 @@ impl Strike<'_> {
         for target in targets {
             let (node, _) = self.disk_of(*target)?;
             node.will_end();
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             let _exited = node.kill().await?;
         }
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
             node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
             disk.cut_power()?;
-            self.note(FaultStage::Effective, *target)?;
+            self.record_stage(FaultStage::Effective, *target)?;
         }
-        self.start_on_what_is_kept(targets).await?;
+        self.remount_and_restart(targets).await?;
         Ok(true)
     }
 
@@ -50,15 +50,15 @@ impl Strike<'_> {
     pub(super) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.freeze(self.fault.lasts())?;
-            self.note(FaultStage::Injected, *target)?;
-            self.note(FaultStage::Effective, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Effective, *target)?;
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
             self.disk_of(*target)?.1.thaw()?;
         }
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(true)
     }
@@ -67,16 +67,16 @@ impl Strike<'_> {
     pub(super) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
         let delay = self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
         let ((_, disk), end) = (self.disk_of(target)?, Instant::now() + self.fault.lasts());
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         // A freeze that fails ends the run.
-        self.note(FaultStage::Effective, target)?;
+        self.record_stage(FaultStage::Effective, target)?;
         while Instant::now() < end {
             block_in_place(|| disk.freeze(delay))?;
             sleep(delay).await;
             block_in_place(|| disk.thaw())?;
             sleep(limits::SLOW_DISK_WORKS_FOR).await;
         }
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(true)
     }
 
@@ -86,21 +86,21 @@ impl Strike<'_> {
             let (node, disk) = self.disk_of(*target)?;
             node.will_end();
             disk.fail()?;
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
         }
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
-            let exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
+            let exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
             if matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. })) {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
                 continue;
             }
-            problems.push(self.ended_otherwise(*target, exit));
+            problems.push(self.unexpected_exit_message(*target, exit));
             kill(node).await?;
         }
-        self.start_on_what_is_kept(targets).await?;
+        self.remount_and_restart(targets).await?;
         Ok(took_effect)
     }
 
@@ -110,45 +110,45 @@ impl Strike<'_> {
         let (node, disk) = self.disk_of(target)?;
         node.will_end();
         disk.fill()?;
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         let (end, half) = (Instant::now() + self.fault.lasts(), self.fault.lasts() / 2);
         let mut exit = node.wait_down(half).await;
         if exit.is_none() {
             disk.fill()?;
             let _may_exit = timeout_at(end, node.trigger_snapshot()).await;
-            exit = node.wait_down(limits::DISK_FAILURE_NOTICED).await;
+            exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
         }
         let took_effect = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));
         if took_effect {
-            self.note(FaultStage::Effective, target)?;
+            self.record_stage(FaultStage::Effective, target)?;
         } else {
-            problems.push(self.ended_otherwise(target, exit));
+            problems.push(self.unexpected_exit_message(target, exit));
             kill(node).await?;
         }
         sleep_until(end).await;
         disk.make_room()?;
         node.start().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(took_effect)
     }
 
     /// No node may exit, because the remaining space suffices for the work that continues.
-    pub(super) async fn lower_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn reduce_free_space(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.leave(limits::LOW_DISK_BYTES)?;
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
         }
         let kind = self.fault.kind;
         let mut took_effect = true;
         for target in targets {
             let node = self.cluster.node(target.node);
-            let acts = || async { node.status().await.is_some_and(|status| acts_on_low_disks(kind, &status)) };
-            if until(limits::DISK_LOW_NOTICED, acts).await {
-                self.note(FaultStage::Effective, *target)?;
+            let acts = || async { node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status)) };
+            if poll_until(limits::LOW_DISK_REACTION_TIMEOUT, acts).await {
+                self.record_stage(FaultStage::Effective, *target)?;
                 continue;
             }
             took_effect = false;
-            let (fault, within) = (self.fault.number, limits::DISK_LOW_NOTICED);
+            let (fault, within) = (self.fault.number, limits::LOW_DISK_REACTION_TIMEOUT);
             problems.push(format!("fault {fault} ({}): node {} did not react within {within:?}", kind.name(), target.node));
         }
         sleep(self.fault.lasts()).await;
@@ -156,12 +156,12 @@ impl Strike<'_> {
             self.disk_of(*target)?.1.make_room()?;
         }
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
 
-    fn ended_otherwise(&self, target: Target, exit: Option<Exit>) -> String {
+    fn unexpected_exit_message(&self, target: Target, exit: Option<Exit>) -> String {
         let how = exit.map_or("did not exit".to_owned(), |exit| format!("exited with {exit}"));
         let (fault, kind, node) = (self.fault.number, self.fault.kind.name(), target.node);
         format!("fault {fault} ({kind}): node {node} {how}; expected exit code {STORAGE_IO}")
@@ -169,7 +169,7 @@ impl Strike<'_> {
 
     /// Unmounts the disks, waits for the fault's duration, and restarts the nodes on the data that
     /// survived.
-    async fn start_on_what_is_kept(&self, targets: &[Target]) -> anyhow::Result<()> {
+    async fn remount_and_restart(&self, targets: &[Target]) -> anyhow::Result<()> {
         for target in targets {
             self.disk_of(*target)?.1.unmount()?;
         }
@@ -180,7 +180,7 @@ impl Strike<'_> {
             node.start().await?;
         }
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(())
     }
@@ -207,7 +207,7 @@ mod tests {
             (FaultKind::LowDiskAll, status(WireRole::Follower, true, false), false),
             (FaultKind::LowDiskAll, status(WireRole::Leader, false, true), false),
         ] {
-            assert_eq!(acts_on_low_disks(kind, &status), acts, "{kind:?} {status:?}");
+            assert_eq!(reacted_to_low_disk(kind, &status), acts, "{kind:?} {status:?}");
         }
     }
 }

@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::Context;
 use tokio::time::{Instant, sleep};
 
-use super::{LOOK_PAUSE, Strike, Target};
+use super::{Injection, POLL_INTERVAL, Target};
 use crate::cluster::collect;
-use crate::cluster::{Exit, Node, NotThere};
+use crate::cluster::{Exit, Node, NodeUnavailable};
 use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
@@ -19,7 +19,7 @@ use crate::proto::admin::GetStatusResponse;
 /// The node's exit code for a configuration error, here a missing node id (`docs/cli.md`).
 const CONFIGURATION: i32 = 9;
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// Takes effect when the node, with an empty disk and its old configuration, takes no part and
     /// logs how to rejoin.
     pub(super) async fn lose_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
@@ -32,31 +32,31 @@ impl Strike<'_> {
             if !node.kill().await? {
                 continue;
             }
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
             node.lose_disk()?;
             sleep(self.fault.lasts()).await;
-            match self.as_before(node, old).await? {
+            match self.restart_unchanged(node, old).await? {
                 Ok(()) => {
-                    self.note(FaultStage::Effective, *target)?;
+                    self.record_stage(FaultStage::Effective, *target)?;
                     took_effect = true;
                 }
                 Err(problem) => problems.push(format!("fault {}: {problem}", self.fault.number)),
             }
             // Files from the refused start belong to no member.
             node.lose_disk()?;
-            self.bring_back(node, old).await?;
-            self.until_there(*target).await?;
+            self.replace_member(node, old).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
 
     /// Restarts the node unchanged, and waits for it to refuse. The inner error says what it did
     /// instead. The node is down when this returns.
-    async fn as_before(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
+    async fn restart_unchanged(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
         node.start().await?;
         node.will_end();
-        let refused = self.refusal(node, old).await?;
+        let refused = self.wait_for_refusal(node, old).await?;
         // It may already have exited.
         let _exited = node.kill().await?;
         node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
@@ -65,11 +65,11 @@ impl Strike<'_> {
 
     /// A node with its old id in its configuration waits, and refuses calls to that id. A node
     /// without an id exits at once.
-    async fn refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
-        let (id, end) = (node.id(), Instant::now() + limits::REFUSAL_TOLD);
+    async fn wait_for_refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
+        let (id, end) = (node.id(), Instant::now() + limits::REFUSAL_TIMEOUT);
         let rejoin_hint = format!("stampede member replace {old} --with");
         loop {
-            match node.wait_down(LOOK_PAUSE).await {
+            match node.wait_down(POLL_INTERVAL).await {
                 Some(Exit { code: Some(CONFIGURATION), .. }) => return Ok(Ok(())),
                 Some(exit) => {
                     return Ok(Err(format!("node {id} lost its disk and exited with {exit}, not {CONFIGURATION}")));
@@ -77,7 +77,7 @@ impl Strike<'_> {
                 None => {}
             }
             if let Some(status) = node.status().await {
-                collect::note_status(id, &status, self.recorder)?;
+                collect::record_status(id, &status, self.recorder)?;
                 if takes_part(&status) {
                     let role = wire::node_role(status.role).name();
                     return Ok(Err(format!("node {id} lost its disk, but still takes part as a {role}")));
@@ -93,21 +93,21 @@ impl Strike<'_> {
     }
 
     /// Joins the node as a learner with a token, then replaces the old member with it.
-    async fn bring_back(&self, node: &Node, old: u64) -> anyhow::Result<()> {
+    async fn replace_member(&self, node: &Node, old: u64) -> anyhow::Result<()> {
         let commands = self.cluster.member_commands().context("the tool did not start these nodes")?;
         let token = commands.add().await?;
         node.start_joining(&token)?;
         let is_member = |status: &GetStatusResponse| takes_part(status) && status.node_id != old;
-        let new = self.until_says(node, limits::JOINED_WITHIN, is_member, "joined with its token").await?;
+        let new = self.wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token").await?;
         commands.replace(old, new).await?;
         let has_vote = |status: &GetStatusResponse| {
             matches!(wire::node_role(status.role), NodeRole::Follower | NodeRole::Candidate | NodeRole::Leader)
         };
-        self.until_says(node, limits::VOTE_KNOWN_WITHIN, has_vote, "become a voter").await.map(drop)
+        self.wait_for_status(node, limits::VOTE_KNOWN_WITHIN, has_vote, "become a voter").await.map(drop)
     }
 
     /// Waits for a matching status, records it in the history, and returns the node's member id.
-    async fn until_says(
+    async fn wait_for_status(
         &self,
         node: &Node,
         within: Duration,
@@ -117,13 +117,13 @@ impl Strike<'_> {
         let (id, fault, end) = (node.id(), self.fault.number, Instant::now() + within);
         while Instant::now() < end && node.is_running() {
             if let Some(status) = node.status().await.filter(&accept) {
-                collect::note_status(id, &status, self.recorder)?;
+                collect::record_status(id, &status, self.recorder)?;
                 return Ok(status.node_id);
             }
-            sleep(LOOK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
         let within_s = within.as_secs();
-        Err(NotThere(format!("after fault {fault}: node {id} exited, or had not {what} within {within_s} s")).into())
+        Err(NodeUnavailable(format!("after fault {fault}: node {id} exited, or had not {what} within {within_s} s")).into())
     }
 }
 

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use tokio::time::{Instant, sleep};
 
-use super::LOOK_PAUSE;
-use super::schedule::Aimed;
+use super::POLL_INTERVAL;
+use super::schedule::TargetedFault;
 use crate::cluster::Cluster;
 use crate::history::{NodeRole, wire};
 use crate::limits;
@@ -17,13 +17,13 @@ use crate::scenario::Guards;
 
 /// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
 /// fault waits for its targets.
-pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Aimed<'_>]) -> Option<String> {
+pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[TargetedFault<'_>]) -> Option<String> {
     let nodes = u16::try_from(cluster.nodes().len()).ok()?;
     let needed = guards.nodes_left_min(nodes)?;
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
-        let healthy = there(&cluster.statuses().await);
-        let left = left(&healthy, aimed);
+        let healthy = healthy_nodes(&cluster.statuses().await);
+        let left = remaining_count(&healthy, aimed);
         if left >= usize::from(needed) {
             return None;
         }
@@ -34,12 +34,12 @@ pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Aimed<'
                 "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({healthy} healthy); {needed} must remain"
             ));
         }
-        sleep(LOOK_PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The voters that are not draining and are in contact with a leader, or as leader with a majority.
-fn there(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
+fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     let takes_part = |status: &GetStatusResponse| {
         let role = wire::node_role(status.role);
         matches!(role, NodeRole::Leader | NodeRole::Follower) && status.hears_leader && !status.draining
@@ -48,7 +48,7 @@ fn there(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
 }
 
 /// How many healthy nodes remain with all the faults active.
-fn left(healthy: &BTreeSet<u16>, aimed: &[Aimed<'_>]) -> usize {
+fn remaining_count(healthy: &BTreeSet<u16>, aimed: &[TargetedFault<'_>]) -> usize {
     let takes_away = aimed.iter().filter(|one| one.fault.kind.takes_away());
     let away: BTreeSet<u16> = takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
     healthy.difference(&away).count()
@@ -79,7 +79,7 @@ mod tests {
             status(5, WireRole::Learner, true, false),
             status(6, WireRole::Candidate, false, false),
         ];
-        assert_eq!(there(&statuses), BTreeSet::from([1, 2]));
+        assert_eq!(healthy_nodes(&statuses), BTreeSet::from([1, 2]));
     }
 
     #[test]
@@ -96,16 +96,16 @@ mod tests {
         let left_by = |there: &[u16], faults: &[(FaultKind, &[u16])]| {
             let planned: Vec<PlannedFault> = faults.iter().map(|(kind, _)| fault(*kind)).collect();
             let target = |node: &u16| Target { node: *node, role: NodeRole::Leader, term: 1 };
-            let aimed: Vec<Aimed<'_>> = planned
+            let aimed: Vec<TargetedFault<'_>> = planned
                 .iter()
                 .zip(faults)
-                .map(|(fault, (_, nodes))| Aimed {
+                .map(|(fault, (_, nodes))| TargetedFault {
                     fault,
                     fires_after: Duration::ZERO,
                     targets: nodes.iter().map(target).collect(),
                 })
                 .collect();
-            left(&there.iter().copied().collect(), &aimed)
+            remaining_count(&there.iter().copied().collect(), &aimed)
         };
         let (pause, mute, kill) = (FaultKind::PauseLeader, FaultKind::MuteLeader, FaultKind::KillFollower);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1])]), 2);

@@ -2,7 +2,7 @@
 //!
 //! Each fault is undone before the next one fires, so no schedule removes the majority for longer
 //! than it states. Only the faults of one condition, and those marked `beside`, may overlap
-//! (`schedule`). They belong to different exclusion groups ([`crate::scenario::Means`]), so undoing
+//! (`schedule`). They belong to different exclusion groups ([`crate::scenario::ExclusionGroup`]), so undoing
 //! one leaves the others in place.
 //!
 //! A target is chosen when its fault fires (`target`). Overlapping faults choose all their targets
@@ -31,22 +31,25 @@ use futures_util::future::{join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cluster::collect::LogFile;
-use crate::cluster::{Cluster, Node, NotThere};
+use crate::cluster::{Cluster, Node, NodeUnavailable};
 use crate::history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
-use crate::host::network::{Direction, Hit, Passage};
+use crate::host::network::{Direction, LinkEffect, LinkState};
 use crate::limits;
-use crate::scenario::{FaultKind, Guards, Hurt, Span};
+use crate::scenario::{FaultEffect, FaultKind, Guards, Span};
 use crate::traffic::provider::Provider;
 use plan::{Plan, PlannedFault};
 use schedule::Schedule;
 use target::Target;
 pub(crate) use target::nodes_left;
 
+#[doc(hidden)]
+pub use crate::aliases::faults::*;
+
 /// How often to check for a fault's effect.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The systems that faults act on, and the files that record the results.
-pub struct Surroundings<'a> {
+pub struct InjectionContext<'a> {
     pub cluster: &'a Cluster,
     pub provider: &'a Provider,
     pub recorder: &'a Recorder,
@@ -55,7 +58,7 @@ pub struct Surroundings<'a> {
 
 /// Results of the fault phase that the history does not hold.
 #[derive(Debug, Default)]
-pub struct Injected {
+pub struct InjectionReport {
     /// Descriptions of incorrect node behaviour.
     pub problems: Vec<String>,
     /// The reason why a guard refused a fault. Nothing fired after it.
@@ -66,22 +69,22 @@ pub struct Injected {
 /// last one is undone, or a guard refuses one.
 ///
 /// # Errors
-/// [`NotThere`] if a node does not come back. Any other error means that the tool itself failed, a
+/// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself failed, a
 /// process survived SIGKILL, or the history can no longer be written.
 pub async fn inject(
-    surroundings: Surroundings<'_>,
+    surroundings: InjectionContext<'_>,
     plan: &Plan,
     guards: &Guards,
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
-) -> anyhow::Result<Injected> {
-    let Surroundings { cluster, provider, recorder, log } = surroundings;
-    let injection = |fault| Strike { cluster, provider, recorder, log, fault };
-    let mut injected = Injected::default();
+) -> anyhow::Result<InjectionReport> {
+    let InjectionContext { cluster, provider, recorder, log } = surroundings;
+    let injection = |fault| Injection { cluster, provider, recorder, log, fault };
+    let mut injected = InjectionReport::default();
     let mut schedule = Schedule::new(plan, phase_start);
     while let Some(aimed) = schedule.next(cluster).await {
         for one in &aimed {
-            injection(one.fault).announce(&one.targets)?;
+            injection(one.fault).record_planned(&one.targets)?;
         }
         injected.refused = margin::refusal(cluster, guards, &aimed).await;
         if injected.refused.is_some() {
@@ -90,7 +93,7 @@ pub async fn inject(
         let injections = aimed.iter().filter(|one| !one.targets.is_empty()).map(|one| async {
             let mut problems = Vec::new();
             sleep(one.fires_after).await;
-            if injection(one.fault).carry_out(&one.targets, &mut problems).await? {
+            if injection(one.fault).execute(&one.targets, &mut problems).await? {
                 on_effect(one.fault.kind);
             }
             anyhow::Ok(problems)
@@ -99,13 +102,13 @@ pub async fn inject(
         schedule.undone(Instant::now());
     }
     for fault in schedule.missed() {
-        injection(fault).announce(&[])?;
+        injection(fault).record_planned(&[])?;
     }
     Ok(injected)
 }
 
 /// The injection of one fault.
-struct Strike<'a> {
+struct Injection<'a> {
     cluster: &'a Cluster,
     provider: &'a Provider,
     recorder: &'a Recorder,
@@ -113,8 +116,8 @@ struct Strike<'a> {
     fault: &'a PlannedFault,
 }
 
-impl Strike<'_> {
-    fn note(&self, stage: FaultStage, target: Target) -> anyhow::Result<()> {
+impl Injection<'_> {
+    fn record_stage(&self, stage: FaultStage, target: Target) -> anyhow::Result<()> {
         Ok(self.recorder.record(Record::Fault(FaultEvent {
             at_ns: self.recorder.now_ns(),
             fault: self.fault.number,
@@ -126,65 +129,69 @@ impl Strike<'_> {
         }))?)
     }
 
-    fn announce(&self, targets: &[Target]) -> anyhow::Result<()> {
+    fn record_planned(&self, targets: &[Target]) -> anyhow::Result<()> {
         const NO_TARGET: Target = Target { node: 0, role: NodeRole::Unknown, term: 0 };
         let planned = if targets.is_empty() { &[NO_TARGET] } else { targets };
-        planned.iter().try_for_each(|target| self.note(FaultStage::Planned, *target))
+        planned.iter().try_for_each(|target| self.record_stage(FaultStage::Planned, *target))
     }
 
     /// Fires the fault, waits for its effect and its duration, and undoes it. Returns whether it
     /// took effect.
-    async fn carry_out(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    async fn execute(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         match self.fault.kind.hurt() {
-            Hurt::Ends => self.end(targets, problems).await,
-            Hurt::Pauses => self.pause(only(targets)?).await,
-            Hurt::CutsPower => self.cut_power(targets).await,
-            Hurt::StallsDisks => self.stall_disks(targets).await,
-            Hurt::FailsDisks => self.fail_disks(targets, problems).await,
-            Hurt::FillsDisks => self.fill_disk(only(targets)?, problems).await,
-            Hurt::LowersDisks => self.lower_disks(targets, problems).await,
-            Hurt::Damages => self.damage(targets, problems).await,
-            Hurt::LosesDisks => self.lose_disks(targets, problems).await,
-            Hurt::Crashes => self.crash(targets, problems).await,
-            Hurt::InterruptsInstalls => self.interrupt_install(targets).await,
-            Hurt::EndsHandovers => self.kill_in_handover(only(targets)?).await,
-            Hurt::SlowsDisks => self.slow_disk(only(targets)?).await,
-            Hurt::TearsLogs => self.tear_log(only(targets)?).await,
-            Hurt::EndsStarts => self.crash_loop(only(targets)?).await,
-            Hurt::Drains => self.drain(only(targets)?, problems).await,
-            Hurt::StartsWrongly => self.start_wrongly(only(targets)?).await,
-            Hurt::StopsNotices | Hurt::SlowsNotices => self.keep_notices_back(targets).await,
-            Hurt::WrongsClocks => self.wrong_clocks(targets).await,
-            Hurt::LimitsCpu => self.limit_cpu(targets).await,
-            Hurt::LimitsMemory => self.limit_memory(targets, problems).await,
-            Hurt::LimitsDescriptors => self.limit_descriptors(targets, problems).await,
-            Hurt::Cuts if self.cluster.links().is_some() => self.cut_by_commands(targets).await,
-            Hurt::Cuts => self.change_network(targets, Passage::Cut, Hit::Cut).await,
-            Hurt::Resets => self.change_network(targets, Passage::Reset, Hit::Reset).await,
-            Hurt::Slows => self.change_network(targets, Passage::Impaired(self.fault.impairment()), Hit::Late).await,
-            Hurt::LosesPackets => self.change_network(targets, Passage::Impaired(self.fault.impairment()), Hit::Lost).await,
-            Hurt::CorruptsPackets => {
-                self.change_network(targets, Passage::Impaired(self.fault.impairment()), Hit::Corrupted).await
+            FaultEffect::Ends => self.terminate(targets, problems).await,
+            FaultEffect::Pauses => self.pause(single_target(targets)?).await,
+            FaultEffect::CutsPower => self.cut_power(targets).await,
+            FaultEffect::StallsDisks => self.stall_disks(targets).await,
+            FaultEffect::FailsDisks => self.fail_disks(targets, problems).await,
+            FaultEffect::FillsDisks => self.fill_disk(single_target(targets)?, problems).await,
+            FaultEffect::LowersDisks => self.reduce_free_space(targets, problems).await,
+            FaultEffect::Damages => self.corrupt(targets, problems).await,
+            FaultEffect::LosesDisks => self.lose_disks(targets, problems).await,
+            FaultEffect::Crashes => self.crash(targets, problems).await,
+            FaultEffect::InterruptsInstalls => self.interrupt_install(targets).await,
+            FaultEffect::EndsHandovers => self.kill_in_handover(single_target(targets)?).await,
+            FaultEffect::SlowsDisks => self.slow_disk(single_target(targets)?).await,
+            FaultEffect::TearsLogs => self.tear_log(single_target(targets)?).await,
+            FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
+            FaultEffect::Drains => self.drain(single_target(targets)?, problems).await,
+            FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
+            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => self.withhold_notifications(targets).await,
+            FaultEffect::WrongsClocks => self.skew_clocks(targets).await,
+            FaultEffect::LimitsCpu => self.limit_cpu(targets).await,
+            FaultEffect::LimitsMemory => self.limit_memory(targets, problems).await,
+            FaultEffect::LimitsDescriptors => self.limit_descriptors(targets, problems).await,
+            FaultEffect::Cuts if self.cluster.links().is_some() => self.partition_by_commands(targets).await,
+            FaultEffect::Cuts => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
+            FaultEffect::Resets => self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await,
+            FaultEffect::Slows => {
+                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Late).await
+            }
+            FaultEffect::LosesPackets => {
+                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Lost).await
+            }
+            FaultEffect::CorruptsPackets => {
+                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Corrupted).await
             }
         }
     }
 
-    async fn end(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    async fn terminate(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let mut hit = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
             let was_running = if self.fault.kind.is_orderly() { node.stop()? } else { node.kill().await? };
             // A node that has just exited by itself does not count.
             if was_running {
-                self.note(FaultStage::Injected, *target)?;
+                self.record_stage(FaultStage::Injected, *target)?;
                 hit.push(*target);
             }
         }
         let mut took_effect = false;
         for target in &hit {
-            let Gone { by_fault, problem } = wait_gone(self.cluster.node(target.node), self.fault.kind).await?;
+            let Termination { by_fault, problem } = wait_for_exit(self.cluster.node(target.node), self.fault.kind).await?;
             if by_fault {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
             }
             took_effect |= by_fault;
             problems.extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
@@ -194,7 +201,7 @@ impl Strike<'_> {
             self.cluster.node(target.node).start().await?;
         }
         for target in &hit {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
@@ -205,23 +212,23 @@ impl Strike<'_> {
         let node = self.cluster.node(target.node);
         let mut took_effect = false;
         if node.pause().await? {
-            self.note(FaultStage::Injected, target)?;
+            self.record_stage(FaultStage::Injected, target)?;
             let effect = async {
-                let is_silent = until(limits::KILL_DEADLINE, || async { node.status().await.is_none() }).await;
+                let is_silent = poll_until(limits::KILL_DEADLINE, || async { node.status().await.is_none() }).await;
                 if is_silent {
-                    self.note(FaultStage::Effective, target)?;
+                    self.record_stage(FaultStage::Effective, target)?;
                 }
                 anyhow::Ok(is_silent)
             };
             took_effect = join(effect, sleep(self.fault.lasts())).await.0?;
         }
         node.resume().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(took_effect)
     }
 
     /// Takes effect when `hit` has happened to traffic on one of the links.
-    async fn change_network(&self, targets: &[Target], passage: Passage, hit: Hit) -> anyhow::Result<bool> {
+    async fn change_network(&self, targets: &[Target], passage: LinkState, hit: LinkEffect) -> anyhow::Result<bool> {
         let network = self.cluster.network().context("this fault needs a network that the tool controls")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         let directions: Vec<Direction> =
@@ -229,39 +236,39 @@ impl Strike<'_> {
         let begun = Instant::now();
         network.set(directions.iter().copied(), passage)?;
         for target in targets {
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
         }
         let lasts = self.fault.lasts();
         // If the back end fails to report, the heal will notice.
         let has_hit = |direction: &Direction| network.has_hit(*direction, hit).unwrap_or_default();
-        let took_effect = until(lasts, || async { directions.iter().any(has_hit) }).await;
+        let took_effect = poll_until(lasts, || async { directions.iter().any(has_hit) }).await;
         if took_effect {
             for target in targets {
-                self.note(FaultStage::Effective, *target)?;
+                self.record_stage(FaultStage::Effective, *target)?;
             }
         }
         if self.fault.kind == FaultKind::FlapFollower {
-            let mut passages = [Passage::Free, passage].into_iter().cycle();
+            let mut passages = [LinkState::Free, passage].into_iter().cycle();
             while begun.elapsed() + limits::FLAP_INTERVAL < lasts {
                 sleep(limits::FLAP_INTERVAL).await;
                 network.set(directions.iter().copied(), passages.next().expect("a cycle has no end"))?;
             }
         }
         sleep_until(begun + lasts).await;
-        network.set(directions, Passage::Free)?;
+        network.set(directions, LinkState::Free)?;
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
 
     /// Takes effect when a notification is due and not sent.
-    async fn keep_notices_back(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let note = |stage| targets.iter().try_for_each(|target| self.note(stage, *target));
+    async fn withhold_notifications(&self, targets: &[Target]) -> anyhow::Result<bool> {
+        let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let (begun, lasts) = (Instant::now(), self.fault.lasts());
         let trouble = self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
         note(FaultStage::Injected)?;
-        let took_effect = until(lasts, || async { trouble.keeps_one_back() }).await;
+        let took_effect = poll_until(lasts, || async { trouble.keeps_one_back() }).await;
         if took_effect {
             note(FaultStage::Effective)?;
         }
@@ -271,18 +278,18 @@ impl Strike<'_> {
         Ok(took_effect)
     }
 
-    async fn until_there(&self, target: Target) -> anyhow::Result<()> {
+    async fn wait_healed(&self, target: Target) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         // If the node has exited meanwhile, the supervisor restarts it.
-        let answers = until(limits::READY_DEADLINE, || async { node.status().await.is_some() }).await;
+        let answers = poll_until(limits::READY_DEADLINE, || async { node.status().await.is_some() }).await;
         let (fault, node_id) = (self.fault.number, target.node);
-        ensure!(answers, NotThere(format!("after fault {fault}: node {node_id} does not respond")));
+        ensure!(answers, NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond")));
         node.wait_ready(limits::READY_DEADLINE).await?;
-        self.note(FaultStage::Healed, target)
+        self.record_stage(FaultStage::Healed, target)
     }
 }
 
-fn only(targets: &[Target]) -> anyhow::Result<Target> {
+fn single_target(targets: &[Target]) -> anyhow::Result<Target> {
     let [target] = targets.try_into().context("this kind of fault needs exactly one target")?;
     Ok(target)
 }
@@ -295,35 +302,35 @@ async fn kill(node: &Node) -> anyhow::Result<bool> {
 }
 
 /// Polls until `is_met` or the `deadline`, and returns whether the condition was met.
-async fn until<F: Future<Output = bool>>(deadline: Duration, is_met: impl Fn() -> F) -> bool {
+async fn poll_until<F: Future<Output = bool>>(deadline: Duration, is_met: impl Fn() -> F) -> bool {
     let end = Instant::now() + deadline;
     while !is_met().await {
         if Instant::now() >= end {
             return false;
         }
-        sleep(LOOK_PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
     true
 }
 
 /// How a signalled process exited.
-struct Gone {
+struct Termination {
     /// False if the process had to be killed afterwards, so the fault did not take effect.
     by_fault: bool,
     problem: Option<String>,
 }
 
 /// Waits for a signalled process to exit, and kills it if it does not.
-async fn wait_gone(node: &Node, kind: FaultKind) -> anyhow::Result<Gone> {
+async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Termination> {
     let id = node.id();
     if let Some(exit) = node.wait_down(limits::STOP_DEADLINE).await {
         let is_disorderly = kind.is_orderly() && !exit.is_success();
         let problem = is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {exit}"));
-        return Ok(Gone { by_fault: true, problem });
+        return Ok(Termination { by_fault: true, problem });
     }
     // It may have exited just now.
     kill(node).await?;
     let waited_s = limits::STOP_DEADLINE.as_secs();
     let problem = format!("node {id} did not exit within {waited_s} s of its signal and was killed");
-    Ok(Gone { by_fault: false, problem: Some(problem) })
+    Ok(Termination { by_fault: false, problem: Some(problem) })
 }

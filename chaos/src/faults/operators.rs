@@ -5,23 +5,23 @@ use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::{Strike, Target, kill, until};
-use crate::cluster::{Node, NotThere};
+use super::{Injection, Target, kill, poll_until};
+use crate::cluster::{Node, NodeUnavailable};
 use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::SetDrainedRequest;
 use crate::scenario::FaultKind;
 
-impl Strike<'_> {
+impl Injection<'_> {
     /// Takes effect when the node follows another leader.
     pub(super) async fn drain(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         set_drained(node, true).await?;
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         let follows = || async { node.status().await.is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower) };
-        let took_effect = until(limits::DRAINED_WITHIN, follows).await;
+        let took_effect = poll_until(limits::DRAINED_WITHIN, follows).await;
         if took_effect {
-            self.note(FaultStage::Effective, target)?;
+            self.record_stage(FaultStage::Effective, target)?;
         } else {
             problems.push(format!(
                 "fault {}: node {} was drained, but did not transfer leadership",
@@ -30,13 +30,13 @@ impl Strike<'_> {
         }
         sleep(self.fault.lasts()).await;
         set_drained(node, false).await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(took_effect)
     }
 
     /// Takes effect as soon as the node is started with the mistake. V19 checks how that process
     /// exits.
-    pub(super) async fn start_wrongly(&self, target: Target) -> anyhow::Result<bool> {
+    pub(super) async fn start_misconfigured(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
         let term = || async { node.status().await.map(|status| status.term) };
@@ -52,9 +52,9 @@ impl Strike<'_> {
         if !kill(node).await? {
             return Ok(false);
         }
-        self.note(FaultStage::Injected, target)?;
+        self.record_stage(FaultStage::Injected, target)?;
         node.start_wrongly(&mistake)?;
-        self.note(FaultStage::Effective, target)?;
+        self.record_stage(FaultStage::Effective, target)?;
         if node.wait_down(limits::READY_DEADLINE).await.is_none() {
             ensure!(
                 backup.is_none() || term().await == term_before,
@@ -64,7 +64,7 @@ impl Strike<'_> {
         }
         sleep(self.fault.lasts()).await;
         node.start().await?;
-        self.until_there(target).await?;
+        self.wait_healed(target).await?;
         Ok(true)
     }
 }
@@ -85,9 +85,9 @@ async fn outdated_backup(node: &Node) -> anyhow::Result<Option<TempDir>> {
     Ok(is_outdated.then_some(backup))
 }
 
-async fn set_drained(node: &Node, drained: bool) -> Result<(), NotThere> {
+async fn set_drained(node: &Node, drained: bool) -> Result<(), NodeUnavailable> {
     match timeout(limits::CONTROL_DEADLINE, node.admin().set_drained(SetDrainedRequest { drained })).await {
         Ok(Ok(_)) => Ok(()),
-        other => Err(NotThere(format!("failed to drain or undrain node {}: {other:?}", node.id()))),
+        other => Err(NodeUnavailable(format!("failed to drain or undrain node {}: {other:?}", node.id()))),
     }
 }

@@ -38,7 +38,7 @@ mod tests {
     const FIVE: [u16; 5] = [1, 2, 3, 4, 5];
 
     /// The nodes that `node` can reach in both directions.
-    fn hears(node: u16, cut: &[Direction]) -> Vec<u16> {
+    fn reachable_from(node: u16, cut: &[Direction]) -> Vec<u16> {
         let open = |other: &u16| *other != node && !cut.contains(&(node, *other)) && !cut.contains(&(*other, node));
         FIVE.into_iter().filter(open).collect()
     }
@@ -60,8 +60,11 @@ mod tests {
     #[test]
     fn each_side_of_partition_stays_connected() {
         let cut = directions(FaultKind::IsolateMinority, 0, &[2, 5], &FIVE);
-        assert_eq!((hears(2, &cut), hears(5, &cut)), (vec![5], vec![2]));
-        assert_eq!((hears(1, &cut), hears(3, &cut), hears(4, &cut)), (vec![3, 4], vec![1, 4], vec![1, 3]));
+        assert_eq!((reachable_from(2, &cut), reachable_from(5, &cut)), (vec![5], vec![2]));
+        assert_eq!(
+            (reachable_from(1, &cut), reachable_from(3, &cut), reachable_from(4, &cut)),
+            (vec![3, 4], vec![1, 4], vec![1, 3])
+        );
     }
 
     #[test]
@@ -73,9 +76,9 @@ mod tests {
     #[test]
     fn bridge_is_only_link_between_halves() {
         let cut = directions(FaultKind::Bridge, 0, &[3], &FIVE);
-        assert_eq!(hears(3, &cut), [1, 2, 4, 5]);
-        assert_eq!((hears(1, &cut), hears(2, &cut)), (vec![2, 3], vec![1, 3]));
-        assert_eq!((hears(4, &cut), hears(5, &cut)), (vec![3, 5], vec![3, 4]));
+        assert_eq!(reachable_from(3, &cut), [1, 2, 4, 5]);
+        assert_eq!((reachable_from(1, &cut), reachable_from(2, &cut)), (vec![2, 3], vec![1, 3]));
+        assert_eq!((reachable_from(4, &cut), reachable_from(5, &cut)), (vec![3, 5], vec![3, 4]));
         assert_eq!(directions(FaultKind::Bridge, 0, &[2], &[1, 2, 3]), [(1, 3), (3, 1)]);
     }
 

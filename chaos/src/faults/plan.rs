@@ -70,11 +70,11 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
 
     let phase_ms = scenario.phases.faults.ms();
     let slot_ms = phase_ms / u64::try_from(alone.len()).unwrap_or(u64::MAX).max(1);
-    let mut drawn: Vec<Drawn> = Vec::new();
+    let mut drawn: Vec<DrawnFault> = Vec::new();
     for (slot, faults) in (0_u64..).zip(alone) {
         // In the first half of its slot, so that even the last has time to heal within the phase.
         let at_ms = slot * slot_ms + rng.random_range(0..=slot_ms / 2);
-        drawn.push(Drawn::of(faults, at_ms, &mut rng));
+        drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
     let mut hosts: Vec<PlannedFault> = drawn.iter().map(|one| one.fault).collect();
     for faults in beside {
@@ -85,32 +85,32 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         // After the host has taken effect, well before it ends, and before the next slot.
         let lasts_ms = host.lasts_ms.min(slot_ms / 2);
         let at_ms = host.at_ms + rng.random_range(lasts_ms / 4..=lasts_ms / 2);
-        drawn.push(Drawn::of(faults, at_ms, &mut rng));
+        drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
     for one in &scenario.faults.at {
-        let choice = one.choice.unwrap_or(chosen(one.kind, rng.random()));
+        let choice = one.choice.unwrap_or(choice_for(one.kind, rng.random()));
         let (at_ms, lasts_ms, parameters) = (one.at.ms(), one.lasts.ms(), one.parameters());
         let fault = PlannedFault { number: 0, kind: one.kind, at_ms, lasts_ms, parameters, choice, beside: None };
-        drawn.push(Drawn { fault, may_be_beside: one.beside });
+        drawn.push(DrawnFault { fault, may_be_beside: one.beside });
     }
     let mut numbers = 1..;
-    let faults = in_order(drawn, &mut numbers);
+    let faults = number_in_time_order(drawn, &mut numbers);
     let when = scenario.faults.when.iter().map(|when| planned_when(when, scenario.phases.faults, &mut numbers, &mut rng));
     let when = when.collect();
     Plan { faults, when }
 }
 
 /// A fault that has a time but no number yet.
-struct Drawn {
+struct DrawnFault {
     fault: PlannedFault,
     may_be_beside: bool,
 }
 
-impl Drawn {
-    fn of(faults: &RandomFaults, at_ms: u64, rng: &mut ChaCha8Rng) -> Self {
+impl DrawnFault {
+    fn draw(faults: &RandomFaults, at_ms: u64, rng: &mut ChaCha8Rng) -> Self {
         let (kind, parameters) = (faults.kind, faults.parameters());
         let lasts_ms = rng.random_range(faults.lasts_min.ms()..=faults.lasts_max.ms());
-        let choice = chosen(kind, rng.random());
+        let choice = choice_for(kind, rng.random());
         let fault = PlannedFault { number: 0, kind, at_ms, lasts_ms, parameters, choice, beside: None };
         Self { fault, may_be_beside: faults.beside }
     }
@@ -118,13 +118,13 @@ impl Drawn {
 
 /// Numbers the faults in time order. A `beside` fault overlaps with the preceding one if that is
 /// still active, and if it is compatible with all active faults.
-fn in_order(mut drawn: Vec<Drawn>, numbers: &mut impl Iterator<Item = u32>) -> Vec<PlannedFault> {
+fn number_in_time_order(mut drawn: Vec<DrawnFault>, numbers: &mut impl Iterator<Item = u32>) -> Vec<PlannedFault> {
     drawn.sort_by_key(|one| one.fault.at_ms);
     let mut faults: Vec<PlannedFault> = Vec::new();
     let mut first_on = 0;
-    for (Drawn { mut fault, may_be_beside }, number) in drawn.into_iter().zip(numbers) {
+    for (DrawnFault { mut fault, may_be_beside }, number) in drawn.into_iter().zip(numbers) {
         fault.number = number;
-        if fault.choice == IN_TURN {
+        if fault.choice == ROUND_ROBIN {
             fault.choice = number;
         }
         let on = &faults[first_on..];
@@ -141,11 +141,11 @@ fn in_order(mut drawn: Vec<Drawn>, numbers: &mut impl Iterator<Item = u32>) -> V
 }
 
 /// A placeholder for `choice` that is replaced by the fault's number.
-const IN_TURN: u32 = u32::MAX;
+const ROUND_ROBIN: u32 = u32::MAX;
 
 /// Followers are stopped in turn, as in a rolling upgrade. All other kinds keep the drawn choice.
-fn chosen(kind: FaultKind, drawn: u32) -> u32 {
-    if kind == FaultKind::StopFollower { IN_TURN } else { drawn }
+fn choice_for(kind: FaultKind, drawn: u32) -> u32 {
+    if kind == FaultKind::StopFollower { ROUND_ROBIN } else { drawn }
 }
 
 fn planned_when(when: &FaultsWhen, phase: Span, numbers: &mut impl Iterator<Item = u32>, rng: &mut ChaCha8Rng) -> PlannedWhen {

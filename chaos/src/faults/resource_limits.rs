@@ -9,20 +9,20 @@ use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::disks::STORAGE_IO;
-use super::{LOOK_PAUSE, Strike, Target, until};
-use crate::cluster::{Exit, Node, NotThere};
+use super::{Injection, POLL_INTERVAL, Target, poll_until};
+use crate::cluster::{Exit, Node, NodeUnavailable};
 use crate::history::FaultStage;
-use crate::host::resources::Group;
+use crate::host::resources::ControlGroup;
 use crate::limits;
 use crate::scenario::Limit;
 
 /// Time between attempts to lower a node's memory to its limit.
-const SQUEEZE_PAUSE: Duration = Duration::from_millis(50);
+const RECLAIM_INTERVAL: Duration = Duration::from_millis(50);
 /// The signal with which the kernel kills a process that is out of memory.
 const SIGKILL: i32 = 9;
 
-impl Strike<'_> {
-    fn group_of(&self, target: Target) -> anyhow::Result<(&Node, &Group)> {
+impl Injection<'_> {
+    fn group_of(&self, target: Target) -> anyhow::Result<(&Node, &ControlGroup)> {
         let node = self.cluster.node(target.node);
         Ok((node, node.group().context("this fault needs a control group that the tool created")?))
     }
@@ -36,9 +36,9 @@ impl Strike<'_> {
             let (_, group) = self.group_of(*target)?;
             let before = group.times_throttled()?;
             group.limit_cpu(Some(share))?;
-            self.note(FaultStage::Injected, *target)?;
-            if until(self.fault.lasts(), || async { group.times_throttled().is_ok_and(|times| times > before) }).await {
-                self.note(FaultStage::Effective, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
+            if poll_until(self.fault.lasts(), || async { group.times_throttled().is_ok_and(|times| times > before) }).await {
+                self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
             }
         }
@@ -47,7 +47,7 @@ impl Strike<'_> {
             self.group_of(*target)?.1.limit_cpu(None)?;
         }
         for target in targets {
-            self.until_there(*target).await?;
+            self.wait_healed(*target).await?;
         }
         Ok(took_effect)
     }
@@ -64,14 +64,14 @@ impl Strike<'_> {
             let before = met()?;
             node.will_end();
             group.limit_memory(Some(most.bytes()))?;
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             let mut has_met = false;
             while Instant::now() < end {
                 if !has_met && met()? > before {
-                    self.note(FaultStage::Effective, *target)?;
+                    self.record_stage(FaultStage::Effective, *target)?;
                     has_met = true;
                 }
-                sleep(SQUEEZE_PAUSE).await;
+                sleep(RECLAIM_INTERVAL).await;
                 // Memory that was in use at the last attempt may be reclaimable by now.
                 block_in_place(|| group.limit_memory(Some(most.bytes())))?;
             }
@@ -81,7 +81,7 @@ impl Strike<'_> {
             let (node, group) = self.group_of(*target)?;
             group.limit_memory(None)?;
             let is_expected = |exit: Exit| exit.signal == Some(SIGKILL);
-            self.start_if_it_ended(node, *target, is_expected, "by the kernel's SIGKILL", problems).await?;
+            self.restart_if_exited(node, *target, is_expected, "by the kernel's SIGKILL", problems).await?;
         }
         Ok(took_effect)
     }
@@ -97,17 +97,17 @@ impl Strike<'_> {
             node.will_end();
             // A node that has just exited by itself is skipped.
             let Some(limit) = node.leave_descriptors(spare)? else { continue };
-            self.note(FaultStage::Injected, *target)?;
+            self.record_stage(FaultStage::Injected, *target)?;
             let mut is_short = false;
             while Instant::now() < end {
                 if !is_short && node.is_short_of_descriptors(limit) {
-                    self.note(FaultStage::Effective, *target)?;
+                    self.record_stage(FaultStage::Effective, *target)?;
                     is_short = true;
                 }
-                if callers.len() < limits::CALLERS_MAX && !node.is_short_of_descriptors(limit) {
-                    callers.extend(call(node).await);
+                if callers.len() < limits::IDLE_CONNECTIONS_MAX && !node.is_short_of_descriptors(limit) {
+                    callers.extend(open_idle_connections(node).await);
                 }
-                sleep(LOOK_PAUSE).await;
+                sleep(POLL_INTERVAL).await;
             }
             took_effect |= is_short;
         }
@@ -118,18 +118,18 @@ impl Strike<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             let is_expected = |exit: Exit| exit.code == Some(STORAGE_IO);
-            self.start_if_it_ended(node, *target, is_expected, "with exit code 20", problems).await?;
+            self.restart_if_exited(node, *target, is_expected, "with exit code 20", problems).await?;
             let (fault, id) = (self.fault.number, node.id());
             ensure!(
-                until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
-                NotThere(format!("after fault {fault}: node {id} does not accept new connections"))
+                poll_until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
+                NodeUnavailable(format!("after fault {fault}: node {id} does not accept new connections"))
             );
         }
         Ok(took_effect)
     }
 
     /// Restarts a node that was allowed to exit, if it did. The node responds when this returns.
-    async fn start_if_it_ended(
+    async fn restart_if_exited(
         &self,
         node: &Node,
         target: Target,
@@ -147,13 +147,17 @@ impl Strike<'_> {
             }
             node.start().await?;
         }
-        self.until_there(target).await
+        self.wait_healed(target).await
     }
 }
 
 /// Opens idle connections to the node, and returns those that succeeded.
-async fn call(node: &Node) -> Vec<TcpStream> {
+async fn open_idle_connections(node: &Node) -> Vec<TcpStream> {
     let address = node.address();
     let Ok(client) = address.client.parse() else { return Vec::new() };
-    join_all((0..limits::CALLERS_AT_ONCE).map(|_| address.door.connect(client))).await.into_iter().flatten().collect()
+    join_all((0..limits::IDLE_CONNECTIONS_PER_ROUND).map(|_| address.door.connect(client)))
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
 }

@@ -15,7 +15,7 @@ use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 
 /// A fault and its targets, which are empty if it found none.
-pub(super) struct Aimed<'a> {
+pub(super) struct TargetedFault<'a> {
     pub(super) fault: &'a PlannedFault,
     /// Delay from now.
     pub(super) fires_after: Duration,
@@ -38,16 +38,16 @@ impl<'a> Schedule<'a> {
     }
 
     /// Waits for the next faults. Returns `None` when nothing can fire any more.
-    pub(super) async fn next(&mut self, cluster: &Cluster) -> Option<Vec<Aimed<'a>>> {
+    pub(super) async fn next(&mut self, cluster: &Cluster) -> Option<Vec<TargetedFault<'a>>> {
         loop {
             let now = Instant::now();
             let due = self.timed.first().map(|fault| self.phase_start + fault.at());
             if due.is_some_and(|due| due <= now) {
-                let together = self.take_together();
+                let together = self.take_overlapping();
                 let targets = target::find(cluster, together).await;
                 let aim = |(fault, targets): (&'a PlannedFault, _)| {
                     let fires_after = fault.at().saturating_sub(together[0].at());
-                    Aimed { fault, fires_after, targets }
+                    TargetedFault { fault, fires_after, targets }
                 };
                 return Some(together.iter().zip(targets).map(aim).collect());
             }
@@ -55,8 +55,8 @@ impl<'a> Schedule<'a> {
                 sleep_until(due?).await;
                 continue;
             }
-            if let Some(statuses) = target::all_answer(cluster).await
-                && let Some(aimed) = self.became_true(&statuses, Instant::now())
+            if let Some(statuses) = target::all_statuses(cluster).await
+                && let Some(aimed) = self.fire_condition(&statuses, Instant::now())
             {
                 return Some(aimed);
             }
@@ -65,7 +65,7 @@ impl<'a> Schedule<'a> {
     }
 
     /// Takes the next timed fault, and those that overlap it.
-    fn take_together(&mut self) -> &'a [PlannedFault] {
+    fn take_overlapping(&mut self) -> &'a [PlannedFault] {
         let alone = self.timed.iter().skip(1).position(|fault| fault.beside.is_none());
         let (together, rest) = self.timed.split_at(alone.map_or(self.timed.len(), |alone| alone + 1));
         self.timed = rest;
@@ -74,7 +74,7 @@ impl<'a> Schedule<'a> {
 
     /// Fires the first condition that is true. All targets are chosen at once, so each fault hits
     /// the node that leads now, even if leadership changes before it fires.
-    fn became_true(&mut self, statuses: &[(u16, GetStatusResponse)], now: Instant) -> Option<Vec<Aimed<'a>>> {
+    fn fire_condition(&mut self, statuses: &[(u16, GetStatusResponse)], now: Instant) -> Option<Vec<TargetedFault<'a>>> {
         let leader = target::leader(statuses)?;
         let is_apart = |apart: Duration| self.undone.is_none_or(|undone| now >= undone + apart);
         let mut open = self.conditional.iter_mut().filter(|one| one.is_open(now));
@@ -83,7 +83,11 @@ impl<'a> Schedule<'a> {
         let round = &fires.rounds[fires.fired];
         fires.fired += 1;
         fires.condition.fire();
-        let aim = |fault: &'a PlannedFault| Aimed { fault, fires_after: fault.at(), targets: target::choose(fault, statuses) };
+        let aim = |fault: &'a PlannedFault| TargetedFault {
+            fault,
+            fires_after: fault.at(),
+            targets: target::choose(fault, statuses),
+        };
         Some(round.iter().map(aim).collect())
     }
 
@@ -166,8 +170,8 @@ mod tests {
     fn all_faults_of_a_condition_target_leader_at_firing() {
         let (plan, start) = (twice(), Instant::now());
         let mut schedule = Schedule::new(&plan, start);
-        assert!(schedule.became_true(&statuses(2, 49), start).is_none());
-        let aimed = schedule.became_true(&statuses(2, 50), start).unwrap();
+        assert!(schedule.fire_condition(&statuses(2, 49), start).is_none());
+        let aimed = schedule.fire_condition(&statuses(2, 50), start).unwrap();
         assert_eq!(aimed.iter().map(|one| one.fault.number).collect::<Vec<_>>(), [1, 2]);
         assert!(aimed.iter().all(|one| one.targets.len() == 1 && one.targets[0].node == 2));
         assert!(aimed[1].fires_after >= aimed[0].fires_after);
@@ -180,7 +184,7 @@ mod tests {
         let mut schedule = Schedule::new(&plan, Instant::now());
         let mut came_out = Vec::new();
         while !schedule.timed.is_empty() {
-            let together = schedule.take_together();
+            let together = schedule.take_overlapping();
             assert!(together.iter().skip(1).all(|fault| fault.beside == Some(together[0].number)), "{together:?}");
             assert!(together[0].beside.is_none());
             came_out.extend_from_slice(together);
@@ -192,17 +196,17 @@ mod tests {
     fn condition_respects_times_within_and_apart() {
         let (plan, start) = (twice(), Instant::now());
         let mut schedule = Schedule::new(&plan, start);
-        let mut fires = |orders, ms| schedule.became_true(&statuses(1, orders), at(ms, start)).is_some();
+        let mut fires = |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
         assert!(fires(50, 0));
         schedule.undone(at(1_000, start));
-        let mut fires = |orders, ms| schedule.became_true(&statuses(1, orders), at(ms, start)).is_some();
+        let mut fires = |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
         assert!(!fires(0, 1_500), "it has gone, and may become true again");
         assert!(!fires(50, 1_999) && fires(50, 2_000), "a second after the last was undone");
         assert!(!fires(0, 8_000) && !fires(50, 8_100), "twice is all");
 
         let mut schedule = Schedule::new(&plan, start);
-        assert!(schedule.became_true(&statuses(1, 50), at(9_001, start)).is_none(), "it is too late");
-        assert!(schedule.became_true(&statuses(1, 50), at(9_000, start)).is_some());
+        assert!(schedule.fire_condition(&statuses(1, 50), at(9_001, start)).is_none(), "it is too late");
+        assert!(schedule.fire_condition(&statuses(1, 50), at(9_000, start)).is_some());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::limits;
 use crate::proto::admin::{GetStatusResponse, NodeRole as WireRole};
 
 /// How often to look for a target.
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A node, with its role and term when the fault fired.
 #[derive(Debug, Clone, Copy)]
@@ -31,7 +31,7 @@ pub(super) fn nodes(targets: &[Target]) -> Vec<u16> {
 pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
-        if let Some(statuses) = all_answer(cluster).await {
+        if let Some(statuses) = all_statuses(cluster).await {
             let targets: Vec<Vec<Target>> = faults.iter().map(|fault| choose(fault, &statuses)).collect();
             if targets.iter().all(|targets| !targets.is_empty()) {
                 return targets;
@@ -40,12 +40,12 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
         if Instant::now() >= until {
             return vec![Vec::new(); faults.len()];
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The status of every node, or `None` if one does not respond.
-pub(super) async fn all_answer(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
+pub(super) async fn all_statuses(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
     let statuses = cluster.statuses().await;
     (statuses.len() == cluster.nodes().len()).then_some(statuses)
 }

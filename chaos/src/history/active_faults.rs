@@ -9,10 +9,10 @@ use super::cluster::{FaultEvent, FaultStage};
 
 /// Cheap to clone; every clone is the same.
 #[derive(Debug, Clone, Default)]
-pub struct FaultsOn(Arc<Mutex<Told>>);
+pub struct ActiveFaults(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
-struct Told {
+struct State {
     /// The last step of each fault at each node, from its firing until it was undone; `at_ns` is of its firing.
     on: BTreeMap<(u32, u16), FaultEvent>,
     landed: BTreeSet<u32>,
@@ -20,7 +20,7 @@ struct Told {
     fired: BTreeMap<u32, String>,
 }
 
-impl FaultsOn {
+impl ActiveFaults {
     pub(crate) fn note(&self, event: &FaultEvent) {
         let mut told = self.0.lock();
         let place = (event.fault, event.node);
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn fault_is_active_from_injection_until_undone() {
-        let told = FaultsOn::default();
+        let told = ActiveFaults::default();
         let step = |fault, node, stage| FaultEvent {
             at_ns: stage as u64,
             fault,

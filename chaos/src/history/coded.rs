@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use super::record::Text;
 
 /// Values for which a list makes room before they are there: a damaged count must run out of bytes, not of memory.
-const ROOM_MAX: usize = 64;
+const PREALLOCATED_MAX: usize = 64;
 
 /// The value is damaged, or of a newer format: what was expected there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,7 +181,8 @@ impl<T: Coded> Coded for Vec<T> {
 
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let count = u64::get(input)?;
-        let mut values = Self::with_capacity(usize::try_from(count).map_or(ROOM_MAX, |count| count.min(ROOM_MAX)));
+        let mut values =
+            Self::with_capacity(usize::try_from(count).map_or(PREALLOCATED_MAX, |count| count.min(PREALLOCATED_MAX)));
         for _ in 0..count {
             values.push(T::get(input)?);
         }

@@ -20,7 +20,7 @@ pub mod record;
 pub mod wire;
 pub mod writer;
 
-pub use active_faults::FaultsOn;
+pub use active_faults::ActiveFaults;
 pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use folder::{Bounds, RequiredFault, RunFacts, RunFolder, Sizing};

@@ -7,18 +7,18 @@ use std::ops::Deref;
 use super::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 
 /// Bytes of an order's id with the number of a charge, as Midtrans calls payments.
-const IN_PLACE_MAX: usize = 40;
+const INLINE_BYTES_MAX: usize = 40;
 
 /// String of any length. A drill's ids are stored inline, because the checker reads, copies and
 /// compares tens of millions.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct PaymentId(Kept);
+pub struct PaymentId(Storage);
 
 /// Each text has one form: they are equal if their texts are.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum Kept {
+enum Storage {
     /// UTF-8, and zeros behind its length.
-    InPlace([u8; IN_PLACE_MAX], u8),
+    InPlace([u8; INLINE_BYTES_MAX], u8),
     Longer(Box<str>),
 }
 
@@ -26,16 +26,16 @@ impl PaymentId {
     #[inline]
     fn in_place(utf8: &[u8]) -> Option<Self> {
         let length = u8::try_from(utf8.len()).ok()?;
-        let mut bytes = [0; IN_PLACE_MAX];
+        let mut bytes = [0; INLINE_BYTES_MAX];
         bytes.get_mut(..utf8.len())?.copy_from_slice(utf8);
-        Some(Self(Kept::InPlace(bytes, length)))
+        Some(Self(Storage::InPlace(bytes, length)))
     }
 
     #[inline]
     fn utf8(&self) -> &[u8] {
         match &self.0 {
-            Kept::InPlace(bytes, length) => &bytes[..usize::from(*length)],
-            Kept::Longer(text) => text.as_bytes(),
+            Storage::InPlace(bytes, length) => &bytes[..usize::from(*length)],
+            Storage::Longer(text) => text.as_bytes(),
         }
     }
 }
@@ -43,7 +43,7 @@ impl PaymentId {
 impl From<&str> for PaymentId {
     #[inline]
     fn from(text: &str) -> Self {
-        Self::in_place(text.as_bytes()).unwrap_or_else(|| Self(Kept::Longer(text.into())))
+        Self::in_place(text.as_bytes()).unwrap_or_else(|| Self(Storage::Longer(text.into())))
     }
 }
 
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn ids_of_any_length_are_preserved_and_sort_as_text() {
-        let texts = ["a".repeat(IN_PLACE_MAX), "a".repeat(IN_PLACE_MAX + 1), "b".into()];
+        let texts = ["a".repeat(INLINE_BYTES_MAX), "a".repeat(INLINE_BYTES_MAX + 1), "b".into()];
         let ids = texts.clone().map(PaymentId::from);
         assert!(ids.is_sorted_by(|one, next| one < next));
         assert_eq!(ids.map(|id| id.to_string()), texts);
@@ -120,7 +120,7 @@ mod tests {
             put_bytes(utf8, &mut bytes);
             PaymentId::get(&mut bytes.as_slice())
         };
-        for text in ["", "p", "p\0", "pé", &"p".repeat(IN_PLACE_MAX + 1), &"p".repeat(257)] {
+        for text in ["", "p", "p\0", "pé", &"p".repeat(INLINE_BYTES_MAX + 1), &"p".repeat(257)] {
             let id = read(text.as_bytes()).unwrap();
             assert_eq!((&*id, &id), (text, &text.into()));
         }

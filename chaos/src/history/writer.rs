@@ -17,7 +17,7 @@ use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::active_faults::FaultsOn;
+use super::active_faults::ActiveFaults;
 use super::codec;
 use super::record::{OpId, Record};
 
@@ -66,7 +66,7 @@ pub struct Recorder {
     queue: SyncSender<Record>,
     next_op: Arc<AtomicU64>,
     clock: RunClock,
-    faults: FaultsOn,
+    faults: ActiveFaults,
 }
 
 impl Recorder {
@@ -82,7 +82,7 @@ impl Recorder {
     }
 
     #[must_use]
-    pub fn faults(&self) -> &FaultsOn {
+    pub fn faults(&self) -> &ActiveFaults {
         &self.faults
     }
 
@@ -123,7 +123,7 @@ impl HistoryWriter {
         let (queue, records) = sync_channel(QUEUE_RECORDS_MAX);
         let thread = std::thread::Builder::new().name("history".into()).spawn(move || write_all(&records, file))?;
         let recorder =
-            Recorder { queue: queue.clone(), next_op: Arc::new(AtomicU64::new(1)), clock, faults: FaultsOn::default() };
+            Recorder { queue: queue.clone(), next_op: Arc::new(AtomicU64::new(1)), clock, faults: ActiveFaults::default() };
         Ok((Self { queue, thread }, recorder))
     }
 

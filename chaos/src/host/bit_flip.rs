@@ -21,25 +21,25 @@ use anyhow::Context;
 
 /// Possible numbers of corrupted bytes, one bit in each. They are small so that the result still
 /// looks like valid data.
-const SPOTS: [u64; 3] = [1, 2, 4];
+const FLIP_COUNTS: [u64; 3] = [1, 2, 4];
 /// Length of a journal's tail that is never corrupted: two blocks.
 const TAIL_BYTES: u64 = 64 << 10;
 /// A file with fewer eligible bytes is skipped.
-const DAMAGED_BYTES_MIN: u64 = 1 << 10;
-const TURNED_OVER: u8 = 0x01;
+const ELIGIBLE_BYTES_MIN: u64 = 1 << 10;
+const FLIP_MASK: u8 = 0x01;
 /// Block size of a write-ahead log (RocksDB, `db/log_format.h`). No record crosses a block
 /// boundary, and each starts with a checksum (4 bytes), a length (2) and a type (1).
 const BLOCK_BYTES: usize = 32 << 10;
-const HEAD_BYTES: usize = 7;
+const HEADER_BYTES: usize = 7;
 
 /// A set of bit flips in one file, planned or applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Damage {
+pub struct BitFlips {
     file: PathBuf,
     at: Vec<u64>,
 }
 
-impl Damage {
+impl BitFlips {
     /// Uses `choice` to pick bytes among the files of a database, including its write-ahead logs if
     /// they are synced. Returns `None` if no file is large enough yet.
     ///
@@ -58,11 +58,11 @@ impl Damage {
         }
         // Directory order is arbitrary.
         files.sort();
-        files.retain(|(_, bytes)| *bytes >= DAMAGED_BYTES_MIN);
+        files.retain(|(_, bytes)| *bytes >= ELIGIBLE_BYTES_MIN);
         let nth = (choice as usize).checked_rem(files.len());
         Ok(nth.map(|nth| {
             let (name, bytes) = &files[nth];
-            let spots = SPOTS[choice as usize / files.len() % SPOTS.len()];
+            let spots = FLIP_COUNTS[choice as usize / files.len() % FLIP_COUNTS.len()];
             let step = bytes / spots;
             let at = (0..spots).map(|spot| spot * step + u64::from(choice) % step).collect();
             Self { file: database.join(name), at }
@@ -87,7 +87,7 @@ impl Damage {
         for at in &self.at {
             let mut byte = [0];
             file.read_exact_at(&mut byte, *at).with_context(path)?;
-            file.write_all_at(&[byte[0] ^ TURNED_OVER], *at).with_context(path)?;
+            file.write_all_at(&[byte[0] ^ FLIP_MASK], *at).with_context(path)?;
         }
         file.sync_all().with_context(path)
     }
@@ -110,18 +110,18 @@ pub fn tear(database: &Path, choice: u32) -> anyhow::Result<()> {
 fn torn_end(journal: &[u8], choice: u32) -> Vec<u8> {
     let block = &journal[journal.len() / BLOCK_BYTES * BLOCK_BYTES..];
     let mut whole = 0;
-    while let Some(head) = block.get(whole..whole + HEAD_BYTES) {
-        whole += HEAD_BYTES + usize::from(u16::from_le_bytes([head[4], head[5]]));
+    while let Some(head) = block.get(whole..whole + HEADER_BYTES) {
+        whole += HEADER_BYTES + usize::from(u16::from_le_bytes([head[4], head[5]]));
     }
     if whole != block.len() {
         return Vec::new();
     }
     let left = BLOCK_BYTES - whole;
     // If no header fits, pad the block.
-    let (filler, bytes) = if left < HEAD_BYTES { (left, BLOCK_BYTES) } else { (0, left) };
-    let [low, high, ..] = (bytes - HEAD_BYTES).to_le_bytes();
+    let (filler, bytes) = if left < HEADER_BYTES { (left, BLOCK_BYTES) } else { (0, left) };
+    let [low, high, ..] = (bytes - HEADER_BYTES).to_le_bytes();
     let mut record = vec![0x5a; bytes];
-    record[4..HEAD_BYTES].copy_from_slice(&[low, high, 1]);
+    record[4..HEADER_BYTES].copy_from_slice(&[low, high, 1]);
     record.truncate(1 + choice as usize % (bytes - 1));
     [vec![0; filler], record].concat()
 }
@@ -143,7 +143,7 @@ mod tests {
         for (left, choice) in [0, 3, 7, 8, 500].into_iter().flat_map(|left| [0, 6, 498, u32::MAX].map(|choice| (left, choice)))
         {
             let mut journal = vec![1; BLOCK_BYTES - left];
-            journal[4..6].copy_from_slice(&(BLOCK_BYTES - left - HEAD_BYTES).to_le_bytes()[..2]);
+            journal[4..6].copy_from_slice(&(BLOCK_BYTES - left - HEADER_BYTES).to_le_bytes()[..2]);
             let end = torn_end(&journal, choice);
             assert!(!end.is_empty() && torn_end(&[journal, end].concat(), choice).is_empty(), "{left} {choice}");
         }
@@ -152,7 +152,7 @@ mod tests {
     #[test]
     fn flipping_twice_restores_the_file() {
         let folder = folder(&[("000012.sst", 50_000)]);
-        let damage = Damage::draw(folder.path(), true, 99_991).unwrap().unwrap();
+        let damage = BitFlips::draw(folder.path(), true, 99_991).unwrap().unwrap();
         let bytes = || fs::read(damage.file()).unwrap();
         damage.turn_over().unwrap();
         assert_eq!(bytes().iter().filter(|byte| **byte != 7).count(), damage.at.len());
@@ -164,24 +164,24 @@ mod tests {
 
     #[test]
     fn tail_of_write_ahead_log_is_skipped() {
-        let wal = usize::try_from(TAIL_BYTES + 2 * DAMAGED_BYTES_MIN).unwrap();
+        let wal = usize::try_from(TAIL_BYTES + 2 * ELIGIBLE_BYTES_MIN).unwrap();
         let folder = folder(&[("000010.log", wal)]);
         for choice in 0..2_000 {
-            let damage = Damage::draw(folder.path(), true, choice).unwrap().unwrap();
-            assert!(damage.at.iter().all(|at| *at < 2 * DAMAGED_BYTES_MIN), "{damage:?}");
+            let damage = BitFlips::draw(folder.path(), true, choice).unwrap().unwrap();
+            assert!(damage.at.iter().all(|at| *at < 2 * ELIGIBLE_BYTES_MIN), "{damage:?}");
         }
     }
 
     #[test]
     fn unsynced_write_ahead_log_is_skipped() {
         let folder = folder(&[("000010.log", 300_000)]);
-        assert!(Damage::draw(folder.path(), true, 5).unwrap().is_some());
-        assert_eq!(Damage::draw(folder.path(), false, 5).unwrap(), None);
+        assert!(BitFlips::draw(folder.path(), true, 5).unwrap().is_some());
+        assert_eq!(BitFlips::draw(folder.path(), false, 5).unwrap(), None);
     }
 
     #[test]
     fn small_and_non_data_files_are_skipped() {
         let folder = folder(&[("LOG", 90_000), ("CURRENT", 16), ("000003.sst", 100), ("000004.log", 60_000)]);
-        assert_eq!(Damage::draw(folder.path(), true, 3).unwrap(), None);
+        assert_eq!(BitFlips::draw(folder.path(), true, 3).unwrap(), None);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 
-use crate::host::undo::{self, Confirmed, Journal};
+use crate::host::undo::{self, ConfirmedCommands, Journal};
 use crate::host::watchdog::Watchdog;
 
 /// Runs `tried` in a temporary folder below `runs`. `tool` is this program, for the watchdog.
@@ -23,7 +23,7 @@ pub fn within(
     let journal = Journal::create(folder.path()).context("creating the undo journal")?;
     let watchdog = Watchdog::start(tool, folder.path(), None).context("starting the watchdog")?;
     let outcome = tried(folder.path(), &journal, &watchdog);
-    let healed = undo::heal(folder.path(), Duration::ZERO, &Confirmed::default())?;
+    let healed = undo::heal(folder.path(), Duration::ZERO, &ConfirmedCommands::default())?;
     if !healed.left.is_empty() {
         // Keep the folder, so that `heal` can find it.
         bail!("left behind in {}: {}", folder.keep().display(), healed.left.join("; "));

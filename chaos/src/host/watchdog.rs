@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::host::ioctl;
-use crate::host::undo::{self, Confirmed};
+use crate::host::undo::{self, ConfirmedCommands};
 use crate::limits;
 
 /// The command that [`run`] serves.
@@ -37,7 +37,7 @@ pub const COMMAND: &str = "watchdog";
 
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum Word {
+enum Request {
     WillFreeze { at: PathBuf, at_most_ms: u64 },
     Thawed { at: PathBuf },
 }
@@ -71,7 +71,7 @@ impl Watchdog {
         let mut answers = child.stdout.take().expect("stdout is piped");
         // Reaps it: it ends by itself when the pipe closes.
         std::thread::Builder::new().name("watchdog".into()).spawn(move || child.wait())?;
-        hear(&mut answers)?;
+        read_ack(&mut answers)?;
         Ok(Self(Arc::new(Mutex::new((pipe, answers)))))
     }
 
@@ -81,25 +81,25 @@ impl Watchdog {
     /// The watchdog has exited or cannot guard the mount, so it must not be frozen.
     pub fn will_freeze(&self, at: &Path, at_most: Duration) -> io::Result<()> {
         let at_most_ms = u64::try_from(at_most.as_millis()).unwrap_or(u64::MAX);
-        self.tell(&Word::WillFreeze { at: at.to_owned(), at_most_ms })
+        self.request(&Request::WillFreeze { at: at.to_owned(), at_most_ms })
     }
 
     /// # Errors
     /// The watchdog is gone.
     pub fn thawed(&self, at: &Path) -> io::Result<()> {
-        self.tell(&Word::Thawed { at: at.to_owned() })
+        self.request(&Request::Thawed { at: at.to_owned() })
     }
 
-    fn tell(&self, word: &Word) -> io::Result<()> {
+    fn request(&self, word: &Request) -> io::Result<()> {
         let mut line = serde_json::to_string(word)?;
         line.push('\n');
         let mut pipes = self.0.lock();
         pipes.0.write_all(line.as_bytes())?;
-        hear(&mut pipes.1)
+        read_ack(&mut pipes.1)
     }
 }
 
-fn hear(answers: &mut impl Read) -> io::Result<()> {
+fn read_ack(answers: &mut impl Read) -> io::Result<()> {
     let mut answer = [0];
     answers.read_exact(&mut answer)?;
     if answer == [DONE] { Ok(()) } else { Err(io::Error::other("the watchdog reported a failure")) }
@@ -110,7 +110,12 @@ fn hear(answers: &mut impl Read) -> io::Result<()> {
 ///
 /// # Errors
 /// The run's undo journal cannot be read.
-pub fn run(pipe: impl BufRead, mut answers: impl Write, run_folder: &Path, confirmed: &Confirmed) -> anyhow::Result<()> {
+pub fn run(
+    pipe: impl BufRead,
+    mut answers: impl Write,
+    run_folder: &Path,
+    confirmed: &ConfirmedCommands,
+) -> anyhow::Result<()> {
     // A write fails only if the tool has exited, and then the pipe is closed too.
     let mut answer = |answer| drop(answers.write_all(&[answer]).and_then(|()| answers.flush()));
     let ignored = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP].into_iter().collect::<SigSet>().thread_block();
@@ -119,14 +124,14 @@ pub fn run(pipe: impl BufRead, mut answers: impl Write, run_folder: &Path, confi
     // An unreadable line also means that the tool has exited.
     for word in pipe.lines().map_while(Result::ok).map_while(|line| serde_json::from_str(&line).ok()) {
         match word {
-            Word::WillFreeze { at, at_most_ms } => match Thaw::after(&at, Duration::from_millis(at_most_ms)) {
+            Request::WillFreeze { at, at_most_ms } => match ThawTimer::after(&at, Duration::from_millis(at_most_ms)) {
                 Ok(thaw) => {
                     drop(frozen.insert(at, thaw));
                     answer(DONE);
                 }
                 Err(_) => answer(FAILED),
             },
-            Word::Thawed { at } => {
+            Request::Thawed { at } => {
                 drop(frozen.remove(&at));
                 answer(DONE);
             }
@@ -134,16 +139,16 @@ pub fn run(pipe: impl BufRead, mut answers: impl Write, run_folder: &Path, confi
     }
     // Close the handles that would keep the mounts busy.
     drop(frozen);
-    undo::heal(run_folder, limits::ORPHANS_SHOWN, confirmed).map(drop)
+    undo::heal(run_folder, limits::ORPHAN_WAIT, confirmed).map(drop)
 }
 
 /// A timer that thaws a file system unless it is dropped first.
-struct Thaw {
+struct ThawTimer {
     /// Taken on drop.
     waits: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
-impl Thaw {
+impl ThawTimer {
     fn after(at: &Path, at_most: Duration) -> io::Result<Self> {
         let at = at.to_owned();
         // While this is open, the mount stays reachable at this path and can be thawed.
@@ -161,7 +166,7 @@ impl Thaw {
     }
 }
 
-impl Drop for Thaw {
+impl Drop for ThawTimer {
     fn drop(&mut self) {
         if let Some((dropped, thread)) = self.waits.take() {
             drop(dropped);
@@ -174,21 +179,21 @@ impl Drop for Thaw {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::undo::{Identity, Journal, Undo};
+    use crate::host::undo::{Journal, ProcessIdentity, Undo};
 
     #[test]
     fn unguardable_freeze_is_reported_and_run_is_still_healed() {
         let folder = tempfile::tempdir().unwrap();
         let mut orphan = Command::new("sleep").arg("600").current_dir(folder.path()).spawn().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
-        journal.will(&Undo::Kill(Identity::of(orphan.id()).unwrap())).unwrap();
-        let word = Word::WillFreeze { at: folder.path().join("no-disk"), at_most_ms: 1 };
+        journal.will(&Undo::Kill(ProcessIdentity::of(orphan.id()).unwrap())).unwrap();
+        let word = Request::WillFreeze { at: folder.path().join("no-disk"), at_most_ms: 1 };
         let words = format!("{}\n", serde_json::to_string(&word).unwrap());
         let mut answers = Vec::new();
         let reaper = std::thread::spawn(move || orphan.wait().unwrap());
-        run(words.as_bytes(), &mut answers, folder.path(), &Confirmed::default()).unwrap();
+        run(words.as_bytes(), &mut answers, folder.path(), &ConfirmedCommands::default()).unwrap();
         assert_eq!(answers, [DONE, FAILED]);
         assert!(!reaper.join().unwrap().success(), "the run was healed");
-        assert!(hear(&mut answers.as_slice()).is_ok() && hear(&mut &answers[1..]).is_err());
+        assert!(read_ack(&mut answers.as_slice()).is_ok() && read_ack(&mut &answers[1..]).is_err());
     }
 }

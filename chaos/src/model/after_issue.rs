@@ -38,7 +38,7 @@ impl Ledger {
         let (series, quantity) = (self.series.get_mut(&series).expect("of an order"), u64::from(quantity));
         series.issued -= quantity;
         series.voided += quantity;
-        let refund_idr = given_back(amount_idr, policy.void_refund_percent);
+        let refund_idr = refund_amount(amount_idr, policy.void_refund_percent);
         let totals = &mut self.totals;
         totals.orders_voided += 1;
         totals.serials_issued -= quantity;
@@ -126,7 +126,7 @@ impl Ledger {
 }
 
 /// A fraction of a rupiah is rounded up.
-fn given_back(amount_idr: i64, percent: u32) -> i64 {
+fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
     (amount_idr * i64::from(percent) + 99) / 100
 }
 
@@ -283,6 +283,6 @@ mod tests {
 
     #[test]
     fn fractional_rupiah_is_rounded_up() {
-        assert_eq!([given_back(10_001, 33), given_back(10_000, 33), given_back(1, 1)], [3_301, 3_300, 1]);
+        assert_eq!([refund_amount(10_001, 33), refund_amount(10_000, 33), refund_amount(1, 1)], [3_301, 3_300, 1]);
     }
 }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use crate::checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
-use crate::util::stats::{Spread, duration, moment};
+use crate::util::stats::{Spread, duration, timestamp};
 
 /// Time shown before and after a fault when its link zooms to it.
 const MARGIN_MS: f64 = 2_000.0;
@@ -13,18 +13,18 @@ pub(super) fn faults(faults: &[FaultTimes]) -> Markup {
         @if faults.is_empty() {
             p { "The scenario has no faults." }
         } @else {
-            (kinds(&by_kind(faults)))
+            (summary_table(&by_kind(faults)))
             p class="hint" {
                 "Times are p50 / p95 / max, from when the fault hit its targets. Detected: the first call without a definite response, or the first "
                 "sign of a new leader. Writes: the first write that was sent after the fault and acknowledged by a healthy majority. "
                 "Recovered: the first second in which writes are as fast as V14 requires. Anything that did not happen before the next fault is omitted."
             }
-            (each(faults))
+            (detail_table(faults))
         }
     }
 }
 
-fn kinds(kinds: &[KindTimes]) -> Markup {
+fn summary_table(kinds: &[KindTimes]) -> Markup {
     html! {
         div class="wide" {
             table {
@@ -43,7 +43,7 @@ fn kinds(kinds: &[KindTimes]) -> Markup {
     }
 }
 
-fn each(faults: &[FaultTimes]) -> Markup {
+fn detail_table(faults: &[FaultTimes]) -> Markup {
     html! {
         details open[faults.len() <= 12] {
             summary { "Each fault" }
@@ -53,14 +53,14 @@ fn each(faults: &[FaultTimes]) -> Markup {
                         th { "fault" } th { "kind" } th { "nodes" } th { "injected" } th { "effective" } th { "detected" }
                         th { "new leader" } th { "writes" } th { "recovered" } th { "healed" }
                     }
-                    @for fault in faults { (one(fault)) }
+                    @for fault in faults { (fault_row(fault)) }
                 }
             }
         }
     }
 }
 
-fn one(fault: &FaultTimes) -> Markup {
+fn fault_row(fault: &FaultTimes) -> Markup {
     let nodes: Vec<String> = fault.nodes.iter().map(u16::to_string).collect();
     let since = |at_ms: Option<f64>| Some(at_ms? - fault.injected_ms?);
     html! {
@@ -69,7 +69,7 @@ fn one(fault: &FaultTimes) -> Markup {
             td.n { (fault.kind) }
             td { (nodes.join(", ")) " " small { (fault.role) } }
             @match fault.injected_ms {
-                Some(at_ms) => { td.n { (moment(at_ms)) } }
+                Some(at_ms) => { td.n { (timestamp(at_ms)) } }
                 None => { td colspan="7" { span.unsure { "found no target" } } }
             }
             @if fault.injected_ms.is_some() && fault.effective_ms.is_none() {

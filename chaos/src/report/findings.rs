@@ -87,7 +87,7 @@ pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
                         td { (failure.what) @for why in &failure.inconclusive { br; small { (why) } } }
                         td { (failure.shown_by.join(", ")) }
                         td.n { (grouped(failure.checked)) }
-                        td.n { (happened(failure)) }
+                        td.n { (failure_result(failure)) }
                     }
                 }
             }
@@ -95,7 +95,7 @@ pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
     }
 }
 
-fn happened(failure: &Failure2024) -> Markup {
+fn failure_result(failure: &Failure2024) -> Markup {
     let is_good = failure.checked > 0 && failure.inconclusive.is_empty();
     let class = if failure.finding().only_missed_objectives() { "unsure" } else { "bad" };
     html! {

@@ -7,7 +7,7 @@ use super::plot::{self, HEIGHT};
 use crate::checks::Evidence;
 use crate::checks::liveness::fault_times::FaultTimes;
 use crate::history::{FaultStage, NodeRole, Phase};
-use crate::util::stats::{duration, float, moment, ms};
+use crate::util::stats::{duration, float, ms, timestamp};
 
 /// An interval on a lane, in milliseconds since the start of the run.
 struct Bar {
@@ -67,7 +67,7 @@ fn phases(evidence: &Evidence, length: f64) -> Markup {
         div class="phases" {
             @for ((at_ns, phase), end) in evidence.phases.iter().zip(ends).filter(|((_, phase), _)| *phase != Phase::End) {
                 @let (from, name) = (ms(*at_ns), phase_name(*phase));
-                span data-from-ms=(from) data-to-ms=(end) title={ (name) ", from " (moment(from)) }
+                span data-from-ms=(from) data-to-ms=(end) title={ (name) ", from " (timestamp(from)) }
                     style=(format!("left:{:.2}%;width:{:.2}%", from / length * 100.0, (end - from) / length * 100.0)) { (name) }
             }
         }
@@ -92,14 +92,14 @@ fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {
     let what = format!("fault {}: {} on node {} ({})", fault.fault, fault.kind, nodes.join(", "), fault.role);
     let healed = fault.healed_ms.unwrap_or(length);
     let Some(effective) = fault.effective_ms else {
-        let title = format!("{what}, injected at {}, did not take effect", moment(injected));
+        let title = format!("{what}, injected at {}, did not take effect", timestamp(injected));
         return vec![Bar { from_ms: injected, to_ms: healed, class: "missed", title }];
     };
     let title = format!(
         "{what}, injected at {}, effective {} later, healed {}",
-        moment(injected),
+        timestamp(injected),
         duration(effective - injected),
-        fault.healed_ms.map_or("never".into(), |healed| format!("at {}", moment(healed))),
+        fault.healed_ms.map_or("never".into(), |healed| format!("at {}", timestamp(healed))),
     );
     let mut bars = vec![
         Bar { from_ms: injected, to_ms: effective, class: "landing", title: title.clone() },
@@ -121,7 +121,7 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
         match (bars.last_mut(), leads_in == Some(sample.term) && leads) {
             (Some(bar), true) => bar.to_ms = at_ms,
             _ if leads => {
-                let title = format!("node {node} is leader in term {}, first seen at {}", sample.term, moment(at_ms));
+                let title = format!("node {node} is leader in term {}, first seen at {}", sample.term, timestamp(at_ms));
                 bars.push(Bar { from_ms: at_ms, to_ms: at_ms, class: "led", title });
             }
             _ => {}

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::lanes;
 use super::plot::{self, Curves, Line, Scale};
 use crate::checks::Evidence;
-use crate::checks::evidence::{Ended, Moment};
+use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::liveness::fault_times::FaultTimes;
 use crate::checks::liveness::timeline::Acknowledged;
 use crate::checks::verdict::is_answered;
@@ -131,16 +131,16 @@ impl Slices {
 }
 
 impl Slice {
-    fn count(&mut self, call: &Moment) {
+    fn count(&mut self, call: &CallSummary) {
         if call.purpose != Purpose::Retry {
             self.ended += 1;
             self.answered += u64::from(is_answered(call));
         }
         match call.ended {
-            Ended::Refused | Ended::RefusedThere => self.refused += 1,
-            Ended::NotDone => self.not_done += 1,
-            Ended::Unknown => self.unknown += 1,
-            Ended::Written | Ended::Read => {}
+            OutcomeKind::Refused | OutcomeKind::RefusedThere => self.refused += 1,
+            OutcomeKind::NotDone => self.not_done += 1,
+            OutcomeKind::Unknown => self.unknown += 1,
+            OutcomeKind::Written | OutcomeKind::Read => {}
         }
     }
 

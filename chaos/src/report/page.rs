@@ -8,7 +8,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::proof::Proof;
 use super::{faults, findings, over_time, summary};
 use crate::checks::Evidence;
-use crate::checks::evidence::Pointed;
+use crate::checks::evidence::Citations;
 use crate::checks::liveness::timeline::Acknowledged;
 use crate::checks::verdict::{Ruling, Verdict};
 
@@ -16,7 +16,7 @@ const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
 #[must_use]
-pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Pointed, verdict: &Verdict) -> String {
+pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdict: &Verdict) -> String {
     let title = format!("{}: {} (seed {})", verdict.headline(), verdict.scenario, verdict.seed);
     let page = html! {
         (DOCTYPE)
@@ -37,7 +37,7 @@ pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Pointed, v
     page.into_string()
 }
 
-fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Pointed, verdict: &Verdict) -> Markup {
+fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdict: &Verdict) -> Markup {
     let all = verdict.findings();
     let proof = Proof::of(pointed, &all);
     let is_violated = verdict.verdict == Ruling::Violated;

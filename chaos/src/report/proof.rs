@@ -7,10 +7,10 @@ use maud::{Markup, html};
 
 use crate::checks::Finding;
 use crate::checks::evidence::citations::places;
-use crate::checks::evidence::{Op, Pointed};
+use crate::checks::evidence::{Citations, Op};
 use crate::model::Entry;
 use crate::model::describe;
-use crate::util::stats::{moment, ms, wall_time};
+use crate::util::stats::{ms, timestamp, wall_time};
 
 /// Commands shown for each entry, in addition to the cited ones.
 const COMMANDS_SHOWN: usize = 10;
@@ -20,7 +20,7 @@ pub(super) struct Proof<'a> {
     /// Entries by log index, with the offsets of the cited calls.
     entries: BTreeMap<u64, (&'a Entry, BTreeSet<usize>)>,
     /// The anchors and labels of the violations that cite each call.
-    pointed_at_by: BTreeMap<u64, Vec<(String, String)>>,
+    cited_by: BTreeMap<u64, Vec<(String, String)>>,
 }
 
 pub(super) fn violation_anchor(id: &str, nth: usize) -> String {
@@ -28,7 +28,7 @@ pub(super) fn violation_anchor(id: &str, nth: usize) -> String {
 }
 
 impl<'a> Proof<'a> {
-    pub(super) fn of(pointed: &'a Pointed, findings: &[Finding]) -> Self {
+    pub(super) fn of(pointed: &'a Citations, findings: &[Finding]) -> Self {
         let mut pointed_at_by: BTreeMap<u64, Vec<(String, String)>> = BTreeMap::new();
         let mut indexes: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
         for finding in findings {
@@ -48,7 +48,7 @@ impl<'a> Proof<'a> {
         }
         let entry = |(index, offsets)| Some((index, (pointed.entries.get(&index)?, offsets)));
         let entries = indexes.into_iter().filter_map(entry).collect();
-        Self { ops, entries, pointed_at_by }
+        Self { ops, entries, cited_by: pointed_at_by }
     }
 
     pub(super) fn link_to_op(&self, op: u64) -> Markup {
@@ -63,7 +63,7 @@ impl<'a> Proof<'a> {
     }
 
     pub(super) fn render(&self) -> Markup {
-        let missing = self.pointed_at_by.len().saturating_sub(self.ops.len());
+        let missing = self.cited_by.len().saturating_sub(self.ops.len());
         html! {
             @if !self.ops.is_empty() {
                 h3 { "Calls" }
@@ -96,13 +96,13 @@ impl<'a> Proof<'a> {
                     (describe::request(&invoke.request))
                     br; small { (describe::purpose(invoke.purpose)) ", session " (invoke.session) ", node " (invoke.node) }
                 }
-                td.n { (moment(ms(invoke.at_ns))) }
-                td.n { @for answer in &op.answers { div { (moment(ms(answer.at_ns))) @if answer.is_late { " late" } } } }
+                td.n { (timestamp(ms(invoke.at_ns))) }
+                td.n { @for answer in &op.answers { div { (timestamp(ms(answer.at_ns))) @if answer.is_late { " late" } } } }
                 td {
                     @for answer in &op.answers { div { (describe::outcome(&answer.outcome)) } }
                     @for place in places(op) { div { (self.link_to_entry(place.log_index)) } }
                 }
-                td { @for (anchor, name) in self.pointed_at_by.get(&id).into_iter().flatten() { a href={ "#" (anchor) } { (name) } " " } }
+                td { @for (anchor, name) in self.cited_by.get(&id).into_iter().flatten() { a href={ "#" (anchor) } { (name) } " " } }
             }
         }
     }

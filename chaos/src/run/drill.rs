@@ -7,14 +7,14 @@ use anyhow::Context;
 use crate::checks::verdict::FailOn;
 use crate::history::{RunFacts, RunFolder};
 use crate::run::interrupt::Interrupt;
-use crate::run::outcome::{self, Judgement};
-use crate::run::{self, Ended, Options};
+use crate::run::outcome::{self, RunResult};
+use crate::run::{self, Options, RunEnd};
 
 /// Runs a drill in which safety and objectives must both hold.
 ///
 /// # Errors
 /// As [`drill_failing_on`].
-pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
+pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunResult)> {
     drill_failing_on(FailOn::Any, options, interrupt)
 }
 
@@ -22,15 +22,15 @@ pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFol
 ///
 /// # Errors
 /// The tool or its environment failed, which says nothing about the system.
-pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Judgement)> {
+pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunResult)> {
     let (folder, ended) = run::run(options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
-    let judged = interrupt.unless(move || outcome::judge(&of_run, &ended)).context("checking the run")?;
+    let judged = interrupt.unless(move || outcome::check_run(&of_run, &ended)).context("checking the run")?;
     let judgement = match judged {
         Some(judgement) => judgement?.failing_on(fail_on, &left),
-        None if left.is_empty() => outcome::judge(&folder, &Ended::Interrupted)?,
-        None => outcome::judge(&folder, &Ended::LeftBehind(left))?,
+        None if left.is_empty() => outcome::check_run(&folder, &RunEnd::Interrupted)?,
+        None => outcome::check_run(&folder, &RunEnd::LeftBehind(left))?,
     };
     match RunFacts::note_exit(&folder, judgement.exit as u8) {
         // The run was stopped before it wrote `run.json`.

@@ -31,13 +31,13 @@ async fn watch_until_it_fails(folder: &Path, recorder: &Recorder) -> anyhow::Res
     loop {
         ticks.tick().await;
         let (file, at_ns) = (file.clone(), recorder.now_ns());
-        tokio::task::spawn_blocking(move || sync_a_little(&file)).await??;
+        tokio::task::spawn_blocking(move || write_and_sync(&file)).await??;
         let took_ns = recorder.now_ns().saturating_sub(at_ns);
         recorder.record(Record::MachineSync(MachineSync { at_ns, took_ns }))?;
     }
 }
 
-fn sync_a_little(file: &File) -> io::Result<()> {
+fn write_and_sync(file: &File) -> io::Result<()> {
     file.write_all_at(&[0x5a; limits::MACHINE_SYNC_BYTES], 0)?;
     file.sync_data()
 }

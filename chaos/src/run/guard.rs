@@ -16,12 +16,12 @@ use crate::scenario::{Guards, MoneyAtRisk};
 /// Waits until a guard trips, and returns the reason.
 pub(super) async fn trip(guards: &Guards, folder: &Path, cluster: &Cluster) -> String {
     tokio::select! {
-        reason = watch_surroundings(guards, folder) => reason,
+        reason = watch_time_and_disk(guards, folder) => reason,
         reason = watch_nodes(guards, cluster) => reason,
     }
 }
 
-async fn watch_surroundings(guards: &Guards, folder: &Path) -> String {
+async fn watch_time_and_disk(guards: &Guards, folder: &Path) -> String {
     let deadline = Instant::now() + guards.wall_time.get();
     loop {
         tokio::time::sleep_until(deadline.min(Instant::now() + limits::GUARD_INTERVAL)).await;
@@ -36,18 +36,18 @@ async fn watch_surroundings(guards: &Guards, folder: &Path) -> String {
 }
 
 async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
-    let mut silence = guards.no_contact.map(|allowed| Silence { allowed: allowed.get(), last: None });
-    let mut money = guards.money_at_risk.map(|allowed| Money { allowed, above_since: None });
+    let mut silence = guards.no_contact.map(|allowed| NoContactGuard { allowed: allowed.get(), last: None });
+    let mut money = guards.money_at_risk.map(|allowed| MoneyGuard { allowed, above_since: None });
     if silence.is_none() && money.is_none() {
         std::future::pending::<()>().await;
     }
     loop {
-        tokio::time::sleep(limits::GUARD_LOOK_INTERVAL).await;
+        tokio::time::sleep(limits::GUARD_POLL_INTERVAL).await;
         let are_told_to_end = cluster.nodes().iter().all(Node::is_told_to_end);
         let statuses = cluster.statuses().await;
         let now = Instant::now();
-        let silent = silence.as_mut().and_then(|silence| silence.look(!statuses.is_empty(), are_told_to_end, now));
-        let at_risk = money.as_mut().and_then(|money| money.look(at_risk_idr(&statuses), now));
+        let silent = silence.as_mut().and_then(|silence| silence.observe(!statuses.is_empty(), are_told_to_end, now));
+        let at_risk = money.as_mut().and_then(|money| money.observe(at_risk_idr(&statuses), now));
         if let Some(reason) = silent.or(at_risk) {
             return reason;
         }
@@ -55,16 +55,16 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
 }
 
 /// `guards.no_contact`
-struct Silence {
+struct NoContactGuard {
     allowed: Duration,
     /// The last time that a node responded, or that none was expected to. `None` until the nodes
     /// are up.
     last: Option<Instant>,
 }
 
-impl Silence {
+impl NoContactGuard {
     /// `are_told_to_end`: every node is expected to exit, because of a fault or the end of the run.
-    fn look(&mut self, any_responds: bool, are_told_to_end: bool, now: Instant) -> Option<String> {
+    fn observe(&mut self, any_responds: bool, are_told_to_end: bool, now: Instant) -> Option<String> {
         let is_silent = self.last.is_some() && !any_responds && !are_told_to_end;
         if !is_silent {
             self.last = if any_responds { Some(now) } else { self.last.map(|_| now) };
@@ -77,14 +77,14 @@ impl Silence {
 }
 
 /// `guards.money_at_risk`
-struct Money {
+struct MoneyGuard {
     allowed: MoneyAtRisk,
     above_since: Option<Instant>,
 }
 
-impl Money {
+impl MoneyGuard {
     /// `at_risk_idr` is `None` if no node reports it, which does not reset the timer.
-    fn look(&mut self, at_risk_idr: Option<u64>, now: Instant) -> Option<String> {
+    fn observe(&mut self, at_risk_idr: Option<u64>, now: Instant) -> Option<String> {
         let (at_risk, above, lasts) = (at_risk_idr?, self.allowed.above_idr, self.allowed.lasts);
         if at_risk <= above {
             self.above_since = None;
@@ -121,15 +121,15 @@ mod tests {
         std::fs::write(folder.path().join("big"), vec![0; 2048]).unwrap();
         let disk = Size::try_from("1KiB".to_owned()).unwrap();
         let guards = Guards { wall_time: Span::from_millis(60_000), disk, ..Guards::default() };
-        assert!(watch_surroundings(&guards, folder.path()).await.starts_with("guards.disk"));
+        assert!(watch_time_and_disk(&guards, folder.path()).await.starts_with("guards.disk"));
         let guards = Guards { wall_time: Span::from_millis(5), ..Guards::default() };
-        assert!(watch_surroundings(&guards, folder.path()).await.starts_with("guards.wall_time"));
+        assert!(watch_time_and_disk(&guards, folder.path()).await.starts_with("guards.wall_time"));
     }
 
     /// Each poll is a second, whether any node responds, and whether all are expected to exit.
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
-        let (mut silence, start) = (Silence { allowed: Duration::from_secs(10), last: None }, Instant::now());
-        let look = |(s, answers, told): &(u64, bool, bool)| silence.look(*answers, *told, start + Duration::from_secs(*s));
+        let (mut silence, start) = (NoContactGuard { allowed: Duration::from_secs(10), last: None }, Instant::now());
+        let look = |(s, answers, told): &(u64, bool, bool)| silence.observe(*answers, *told, start + Duration::from_secs(*s));
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }
 
@@ -152,8 +152,8 @@ mod tests {
     /// Each poll is a second and the reported amount at risk.
     fn money(looks: &[(u64, Option<u64>)]) -> Vec<bool> {
         let allowed = MoneyAtRisk { above_idr: 1_000, lasts: Span::from_millis(5_000) };
-        let (mut money, start) = (Money { allowed, above_since: None }, Instant::now());
-        let look = |(s, at_risk): &(u64, Option<u64>)| money.look(*at_risk, start + Duration::from_secs(*s));
+        let (mut money, start) = (MoneyGuard { allowed, above_since: None }, Instant::now());
+        let look = |(s, at_risk): &(u64, Option<u64>)| money.observe(*at_risk, start + Duration::from_secs(*s));
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }
 
@@ -162,7 +162,11 @@ mod tests {
         assert_eq!(money(&[(0, Some(1_001)), (4, Some(9_000)), (5, Some(1_001))]), [false, false, true]);
         assert_eq!(money(&[(0, Some(1_000)), (60, Some(1_000))]), [false, false], "so much is allowed");
         assert_eq!(money(&[(0, Some(1_001)), (4, Some(0)), (5, Some(1_001)), (9, Some(1_001))]), [false; 4]);
-        assert_eq!(money(&[(0, Some(1_001)), (9, None), (10, Some(1_001))]), [false, false, true], "a missing report does not reset the timer");
+        assert_eq!(
+            money(&[(0, Some(1_001)), (9, None), (10, Some(1_001))]),
+            [false, false, true],
+            "a missing report does not reset the timer"
+        );
         assert_eq!(money(&[(0, Some(1_001)), (9, None), (10, Some(0))]), [false; 3]);
     }
 

@@ -20,7 +20,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::history::FaultsOn;
+use crate::history::ActiveFaults;
 use crate::limits;
 use crate::scenario::FaultKind;
 
@@ -28,10 +28,10 @@ const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The data behind the metrics page.
 #[derive(Debug, Clone)]
-pub(crate) struct Told {
+pub(crate) struct MetricsSource {
     pub(crate) scenario: String,
     pub(crate) seed: u64,
-    pub(crate) faults: FaultsOn,
+    pub(crate) faults: ActiveFaults,
 }
 
 /// # Errors
@@ -42,14 +42,14 @@ pub(crate) async fn listen(address: Option<SocketAddr>) -> anyhow::Result<Option
 }
 
 /// Serves scrapes until the future is dropped. Does nothing without a listener.
-pub(crate) async fn serve(listener: Option<TcpListener>, told: Told) -> Infallible {
+pub(crate) async fn serve(listener: Option<TcpListener>, told: MetricsSource) -> Infallible {
     let Some(listener) = listener else { return std::future::pending().await };
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             Some(_) = connections.join_next() => {}
-            accepted = listener.accept(), if connections.len() < limits::SCRAPES_AT_ONCE_MAX => match accepted {
-                Ok((stream, _)) => drop(connections.spawn(answer(stream, told.clone()))),
+            accepted = listener.accept(), if connections.len() < limits::CONCURRENT_SCRAPES_MAX => match accepted {
+                Ok((stream, _)) => drop(connections.spawn(serve_connection(stream, told.clone()))),
                 // An error such as too many open files would recur at once.
                 Err(_) => tokio::time::sleep(limits::SCRAPE_ACCEPT_PAUSE).await,
             },
@@ -57,7 +57,7 @@ pub(crate) async fn serve(listener: Option<TcpListener>, told: Told) -> Infallib
     }
 }
 
-async fn answer(stream: TcpStream, told: Told) {
+async fn serve_connection(stream: TcpStream, told: MetricsSource) {
     let service = service_fn(move |request: Request<Incoming>| {
         let response = respond(request.uri().path(), &told);
         async { response }
@@ -68,7 +68,7 @@ async fn answer(stream: TcpStream, told: Told) {
     let _gone = server.serve_connection(TokioIo::new(stream), service).await;
 }
 
-fn respond(path: &str, told: &Told) -> hyper::http::Result<Response<Full<Bytes>>> {
+fn respond(path: &str, told: &MetricsSource) -> hyper::http::Result<Response<Full<Bytes>>> {
     if path != "/metrics" {
         return Response::builder().status(StatusCode::NOT_FOUND).body(Full::from("see /metrics\n"));
     }
@@ -76,7 +76,7 @@ fn respond(path: &str, told: &Told) -> hyper::http::Result<Response<Full<Bytes>>
 }
 
 /// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
-fn page(told: &Told) -> String {
+fn page(told: &MetricsSource) -> String {
     let on = told.faults.now();
     let mut page = String::new();
     let mut line = |text: std::fmt::Arguments<'_>| writeln!(page, "{text}").expect("writing to a string cannot fail");
@@ -109,8 +109,8 @@ mod tests {
     use super::*;
     use crate::history::{FaultEvent, FaultStage, NodeRole};
 
-    fn told(faults: FaultsOn) -> Told {
-        Told { scenario: "smoke".to_owned(), seed: 7, faults }
+    fn told(faults: ActiveFaults) -> MetricsSource {
+        MetricsSource { scenario: "smoke".to_owned(), seed: 7, faults }
     }
 
     fn step(fault: u32, node: u16, kind: FaultKind, stage: FaultStage) -> FaultEvent {
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn active_fault_counts_once_until_undone() {
-        let faults = FaultsOn::default();
+        let faults = ActiveFaults::default();
         let all = page(&told(faults.clone()));
         assert_eq!(all.lines().filter(|line| line.starts_with("stampede_drill_active{")).count(), FaultKind::ALL.len());
         assert_eq!(active(&all), Vec::<&str>::new());
@@ -156,7 +156,7 @@ mod tests {
         let listener = listen(Some("127.0.0.1:0".parse().unwrap())).await.unwrap();
         let address = listener.as_ref().unwrap().local_addr().unwrap();
         tokio::select! {
-            never = serve(listener, told(FaultsOn::default())) => match never {},
+            never = serve(listener, told(ActiveFaults::default())) => match never {},
             (page, other) = async { (get(address, "/metrics").await, get(address, "/").await) } => {
                 assert!(page.starts_with("HTTP/1.1 200") && page.contains("stampede_drill_info{scenario=\"smoke\",seed=\"7\"} 1"), "{page}");
                 assert!(other.starts_with("HTTP/1.1 404"), "{other}");

@@ -35,11 +35,14 @@ use crate::limits;
 use crate::scenario::Scenario;
 use crate::traffic::Gauges;
 use interrupt::Interrupt;
-use progress::{Live, Progress};
-use tui::Watched;
+use progress::{Progress, ProgressMode};
+use tui::RunHandles;
+
+#[doc(hidden)]
+pub use crate::aliases::run::*;
 
 /// Time for tasks that still wait for late responses to stop at the end of a run.
-const TASKS_END: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct Options {
     pub scenario: Scenario,
@@ -49,18 +52,18 @@ pub struct Options {
     /// The run's folder; `None`: a new one under `target/drills`.
     pub out: Option<PathBuf>,
     pub nodes: Nodes,
-    pub live: Live,
+    pub live: ProgressMode,
     /// Address for the tool's own metrics.
     pub metrics: Option<SocketAddr>,
     /// The command that repeats this run.
     pub command: String,
 }
 
-/// The way in which a run ended. Only [`Ended::Complete`] is checked in full.
+/// The way in which a run ended. Only [`RunEnd::Complete`] is checked in full.
 #[derive(Debug)]
-pub enum Ended {
+pub enum RunEnd {
     /// Every phase finished.
-    Complete(Aftermath),
+    Complete(RunProblems),
     /// A guard stopped the run. The nodes have exited.
     Guard(String),
     /// A signal stopped the run. The nodes have exited.
@@ -70,9 +73,9 @@ pub enum Ended {
     LeftBehind(Vec<String>),
 }
 
-impl Ended {
+impl RunEnd {
     /// Adds the leftovers of clean-up, which outrank the reason why the run stopped or failed.
-    fn healed(ended: anyhow::Result<Self>, left: Vec<String>) -> anyhow::Result<Self> {
+    fn with_leftovers(ended: anyhow::Result<Self>, left: Vec<String>) -> anyhow::Result<Self> {
         if left.is_empty() {
             return ended;
         }
@@ -99,7 +102,7 @@ impl Ended {
 
 /// Problems to report along with the verdict.
 #[derive(Debug, Default)]
-pub struct Aftermath {
+pub struct RunProblems {
     /// Unexpected behaviour of a node or the environment. A run with any cannot pass.
     pub problems: Vec<String>,
     /// Processes, mounts, loop devices and namespaces of the run that are still there.
@@ -108,7 +111,7 @@ pub struct Aftermath {
 
 /// # Errors
 /// The tool or its environment failed, so the folder says nothing about the system.
-pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, Ended)> {
+pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
     let wall = wall_clock();
     let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
     let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
@@ -127,7 +130,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         };
         let (cluster, gauges) = (Arc::new(prepared?), Arc::new(Gauges::default()));
         let scenario = &options.scenario;
-        let watched = Watched {
+        let watched = RunHandles {
             scenario,
             seed: options.seed,
             cluster: &cluster,
@@ -135,13 +138,14 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
             recorder: recorder.clone(),
             progress: &progress,
         };
-        let told = metrics::Told { scenario: scenario.name.clone(), seed: options.seed, faults: recorder.faults().clone() };
+        let told =
+            metrics::MetricsSource { scenario: scenario.name.clone(), seed: options.seed, faults: recorder.faults().clone() };
         let conducted =
-            phases::conduct(options, &folder, (&cluster, &gauges), recorder, epoch_ms.unwrap_or_default(), &progress);
+            phases::run_phases(options, &folder, (&cluster, &gauges), recorder, epoch_ms.unwrap_or_default(), &progress);
         let ended = tokio::select! {
             biased;
-            () = interrupt.wait() => Ok(Ended::Interrupted),
-            reason = guard::trip(&scenario.guards, folder.root(), &cluster) => Ok(Ended::Guard(reason)),
+            () = interrupt.wait() => Ok(RunEnd::Interrupted),
+            reason = guard::trip(&scenario.guards, folder.root(), &cluster) => Ok(RunEnd::Guard(reason)),
             ended = conducted => ended,
             never = tui::show(&watched) => match never {},
             // An external cluster does not use this machine's disk.
@@ -157,11 +161,11 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
         ended
     });
     // Dropping the tasks also drops their processes and their handles on the history.
-    runtime.shutdown_timeout(TASKS_END);
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     let ended = ended.and_then(|ended| {
-        if matches!(ended, Ended::Complete(_)) {
+        if matches!(ended, RunEnd::Complete(_)) {
             writer.finish().context("closing the history")?;
-        } else if matches!(ended, Ended::Guard(_)) {
+        } else if matches!(ended, RunEnd::Guard(_)) {
             // The guard may have tripped on a full disk, so only what was written is checked.
             let _unwritten = writer.finish();
         }
@@ -172,10 +176,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolde
     let ended = match ended {
         // A signal to the process group also kills a child that has just started, and that failure
         // may be noticed first.
-        Err(_) if interrupt.comes_within(limits::INTERRUPT_HEARD) => Ok(Ended::Interrupted),
+        Err(_) if interrupt.comes_within(limits::INTERRUPT_WAIT) => Ok(RunEnd::Interrupted),
         ended => ended,
     };
-    Ok((folder, Ended::healed(ended, healed.left)?))
+    Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
 }
 
 /// The wall-clock time, for names and ids only. Everything that is checked uses the run's clock.
@@ -200,17 +204,17 @@ mod tests {
 
     #[test]
     fn leftovers_are_reported_however_the_run_ended() {
-        let healed = |ended, left: &[&str]| Ended::healed(ended, left.iter().map(|left| (*left).to_owned()).collect());
-        assert!(matches!(healed(Ok(Ended::Interrupted), &[]), Ok(Ended::Interrupted)));
+        let healed = |ended, left: &[&str]| RunEnd::with_leftovers(ended, left.iter().map(|left| (*left).to_owned()).collect());
+        assert!(matches!(healed(Ok(RunEnd::Interrupted), &[]), Ok(RunEnd::Interrupted)));
         assert!(healed(Err(anyhow!("no leader")), &[]).is_err());
         for (ended, told) in [
-            (Ok(Ended::Interrupted), vec!["process 2"]),
-            (Ok(Ended::Guard(String::new())), vec!["process 2"]),
+            (Ok(RunEnd::Interrupted), vec!["process 2"]),
+            (Ok(RunEnd::Guard(String::new())), vec!["process 2"]),
             (Err(anyhow!("no leader")), vec!["no leader", "process 2"]),
         ] {
-            assert!(matches!(healed(ended, &["process 2"]), Ok(Ended::LeftBehind(left)) if left == told));
+            assert!(matches!(healed(ended, &["process 2"]), Ok(RunEnd::LeftBehind(left)) if left == told));
         }
-        let Ok(Ended::Complete(aftermath)) = healed(Ok(Ended::Complete(Aftermath::default())), &["the mount /a"]) else {
+        let Ok(RunEnd::Complete(aftermath)) = healed(Ok(RunEnd::Complete(RunProblems::default())), &["the mount /a"]) else {
             panic!("it was complete")
         };
         assert_eq!(aftermath.left_behind, ["the mount /a"]);

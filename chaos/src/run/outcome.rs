@@ -11,12 +11,12 @@ use crate::checks::verdict::{Exit, FailOn, Pause, Verdict};
 use crate::checks::{Evidence, Violation};
 use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
 use crate::run::recheck;
-use crate::run::{Aftermath, Ended};
+use crate::run::{RunEnd, RunProblems};
 use crate::say;
 
 /// The result of a run.
 #[derive(Debug)]
-pub struct Judgement {
+pub struct RunResult {
     pub exit: Exit,
     /// Ids of the violated invariants, and names of the failures of 2024 that recurred.
     pub violated: Vec<String>,
@@ -30,23 +30,23 @@ pub struct Judgement {
 
 /// # Errors
 /// The folder cannot be read or the reports cannot be written.
-pub fn judge(folder: &RunFolder, ended: &Ended) -> anyhow::Result<Judgement> {
+pub fn check_run(folder: &RunFolder, ended: &RunEnd) -> anyhow::Result<RunResult> {
     let (exit, reason) = match ended {
-        Ended::Complete(aftermath) => return judge_complete(folder, aftermath),
-        Ended::Guard(reason) => match broken_before_guard(folder, reason) {
-            Some(verdict) => return Ok(of_verdict(folder, verdict)),
+        RunEnd::Complete(aftermath) => return check_complete_run(folder, aftermath),
+        RunEnd::Guard(reason) => match violation_before_guard(folder, reason) {
+            Some(verdict) => return Ok(from_verdict(folder, verdict)),
             None => (Exit::Guarded, reason.clone()),
         },
-        Ended::Interrupted => (Exit::Interrupted, "interrupted".to_owned()),
-        Ended::LeftBehind(left) => (Exit::Residue, left.join("; ")),
+        RunEnd::Interrupted => (Exit::Interrupted, "interrupted".to_owned()),
+        RunEnd::LeftBehind(left) => (Exit::Residue, left.join("; ")),
     };
     let folder = Some(folder.root().to_owned());
-    Ok(Judgement { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
+    Ok(RunResult { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
 }
 
 /// Nodes that all reject their data trip a guard, which must not hide the violation. Returns `None`
 /// if their exits prove none, or if the run cannot be checked.
-fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
+fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
     let mut evidence = Evidence::default();
     for record in HistoryReader::open(&folder.history()).ok()?.map_while(Result::ok) {
         match record {
@@ -63,11 +63,11 @@ fn broken_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
     recheck::recheck(folder).ok().filter(|verdict| verdict.exit() == Exit::Violated)
 }
 
-fn judge_complete(folder: &RunFolder, aftermath: &Aftermath) -> anyhow::Result<Judgement> {
+fn check_complete_run(folder: &RunFolder, aftermath: &RunProblems) -> anyhow::Result<RunResult> {
     let mut judgement = match recheck::recheck(folder).context("checking the run") {
-        Ok(verdict) => of_verdict(folder, verdict),
+        Ok(verdict) => from_verdict(folder, verdict),
         Err(error) if aftermath.left_behind.is_empty() => return Err(error),
-        Err(error) => Judgement { folder: Some(folder.root().to_owned()), ..Judgement::of_failure(&error) },
+        Err(error) => RunResult { folder: Some(folder.root().to_owned()), ..RunResult::of_failure(&error) },
     };
     judgement.exit = with_residue(judgement.exit, &aftermath.left_behind);
     judgement.reasons.extend(aftermath.left_behind.iter().cloned());
@@ -79,13 +79,13 @@ fn with_residue(exit: Exit, left_behind: &[String]) -> Exit {
     if exit == Exit::Violated || left_behind.is_empty() { exit } else { Exit::Residue }
 }
 
-fn of_verdict(folder: &RunFolder, verdict: Verdict) -> Judgement {
+fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
     let findings = verdict.findings();
     let violated = findings.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.clone()).collect();
     let unsure =
         findings.iter().flat_map(|finding| finding.inconclusive.iter().map(move |why| format!("{}: {why}", finding.id)));
     let reasons = unsure.collect();
-    Judgement { exit: verdict.exit(), violated, reasons, folder: Some(folder.root().to_owned()), verdict: Some(verdict) }
+    RunResult { exit: verdict.exit(), violated, reasons, folder: Some(folder.root().to_owned()), verdict: Some(verdict) }
 }
 
 /// Checks an earlier run and prints its summary.
@@ -102,12 +102,12 @@ pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
 /// The folder is not a run's, or its files cannot be read.
 pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
     let folder = RunFolder::open(run)?;
-    let judgement = of_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
+    let judgement = from_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
     judgement.print();
     Ok(judgement.exit)
 }
 
-impl Judgement {
+impl RunResult {
     /// The result when the tool failed before there was anything to check.
     #[must_use]
     pub fn of_failure(error: &anyhow::Error) -> Self {
@@ -204,9 +204,9 @@ mod tests {
         // An empty folder cannot be checked.
         let folder = tempfile::tempdir().unwrap();
         let run = RunFolder::create(&folder.path().join("run")).unwrap();
-        assert!(judge(&run, &Ended::Complete(Aftermath::default())).is_err());
+        assert!(check_run(&run, &RunEnd::Complete(RunProblems::default())).is_err());
         let left_behind = vec!["node 2 still runs".to_owned()];
-        let judgement = judge(&run, &Ended::Complete(Aftermath { left_behind, ..Aftermath::default() })).unwrap();
+        let judgement = check_run(&run, &RunEnd::Complete(RunProblems { left_behind, ..RunProblems::default() })).unwrap();
         assert_eq!(judgement.exit, Exit::Residue);
         assert!(judgement.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", judgement.reasons);
     }
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn summary_lists_violations_reasons_and_folder() {
-        let all = Judgement {
+        let all = RunResult {
             exit: Exit::Violated,
             violated: vec!["V2".to_owned(), "paid-twice".to_owned()],
             reasons: vec!["V14: a gap".to_owned(), "node 2 still runs".to_owned()],
@@ -230,11 +230,11 @@ mod tests {
         };
         assert_eq!(all.summary(), "Violated: V2 paid-twice; V14: a gap; node 2 still runs (target/drills/one)");
         assert_eq!(
-            Judgement { violated: Vec::new(), ..all }.summary(),
+            RunResult { violated: Vec::new(), ..all }.summary(),
             "Violated: V14: a gap; node 2 still runs (target/drills/one)"
         );
-        let held = Judgement { exit: Exit::Held, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None };
+        let held = RunResult { exit: Exit::Held, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None };
         assert_eq!(held.summary(), "Held");
-        assert_eq!(Judgement::of_failure(&anyhow::anyhow!("no disk")).summary(), "ToolFailed: no disk");
+        assert_eq!(RunResult::of_failure(&anyhow::anyhow!("no disk")).summary(), "ToolFailed: no disk");
     }
 }

@@ -12,12 +12,12 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::settle::{ask_unknowns, buy_fresh, converge, outlast_what_was_given_up};
+use super::settle::{converge, place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
-use super::{Aftermath, Ended, Options};
+use super::{Options, RunEnd, RunProblems};
 use crate::client::Client;
 use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
-use crate::cluster::{Cluster, Node, Nodes, NotThere, UnexpectedExit};
+use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes, UnexpectedExit};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
@@ -29,7 +29,7 @@ use crate::scenario::{Scenario, Share};
 use crate::traffic::auditor::Auditor;
 use crate::traffic::clerk::Clerk;
 use crate::traffic::operator;
-use crate::traffic::{self, Gauges, Market};
+use crate::traffic::{self, Gauges, Workload};
 
 /// Source revision of this tool, set at build time.
 const REVISION: &str = match option_env!("STAMPEDE_REVISION") {
@@ -45,17 +45,17 @@ const SUPERVISED_RESTARTS_MAX: usize = 3;
 ///
 /// # Errors
 /// The tool or its environment failed.
-pub(super) async fn conduct(
+pub(super) async fn run_phases(
     options: &Options,
     folder: &RunFolder,
     (cluster, gauges): (&Arc<Cluster>, &Arc<Gauges>),
     recorder: Recorder,
     epoch_ms: u64,
     progress: &Progress,
-) -> anyhow::Result<Ended> {
+) -> anyhow::Result<RunEnd> {
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
-    let mut facts = facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
+    let mut facts = initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
     facts.write(folder).context("writing run.json")?;
     cluster.form(scenario).await.context("forming the cluster")?;
     if let Nodes::Found { .. } = options.nodes {
@@ -66,7 +66,7 @@ pub(super) async fn conduct(
 
     let client = Client::new(&cluster.addresses(), cluster.gateways(), &recorder, &scenario.clients);
     let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
-    let market = Market::new(client, scenario, Arc::clone(gauges), codes);
+    let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
     for series in &scenario.traffic.series {
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
     }
@@ -74,15 +74,15 @@ pub(super) async fn conduct(
     let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
-    let mut aftermath = Aftermath::default();
+    let mut aftermath = RunProblems::default();
     let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
     let refused = tokio::select! {
-        result = phases.go(epoch_ms, log, &mut aftermath) => result?,
+        result = phases.run(epoch_ms, log, &mut aftermath) => result?,
         () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
         result = supervise(cluster) => match result? {},
     };
     if let Some(reason) = refused {
-        return Ok(Ended::Guard(reason));
+        return Ok(RunEnd::Guard(reason));
     }
 
     phases.enter("scan", Phase::Scan)?;
@@ -102,28 +102,27 @@ pub(super) async fn conduct(
     aftermath.problems.extend(cluster.started_by_others().await);
     progress.enter("stop");
     aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
-    aftermath.problems.extend(cluster.unexpected_exits().iter().map(told));
+    aftermath.problems.extend(cluster.unexpected_exits().iter().map(describe_exit));
     aftermath.problems.extend(market.client.oddities());
-    let shed = gauges.shed.load(Ordering::Relaxed);
-    if shed > 0 {
-        let max = scenario.clients.buyers_in_flight_max;
-        aftermath
-            .problems
-            .push(format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"));
-    }
+    aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);
     facts.write(folder).context("writing run.json")?;
     ensure!(!market.history_is_closed(), HistoryClosed);
     phases.enter("end", Phase::End)?;
-    Ok(Ended::Complete(aftermath))
+    Ok(RunEnd::Complete(aftermath))
 }
 
-fn told(unexpected: &UnexpectedExit) -> String {
+fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
+    let (shed, max) = (gauges.shed.load(Ordering::Relaxed), scenario.clients.buyers_in_flight_max);
+    (shed > 0).then(|| format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"))
+}
+
+fn describe_exit(unexpected: &UnexpectedExit) -> String {
     format!("node {} exited unexpectedly: {}", unexpected.node, unexpected.exit)
 }
 
 /// The initial contents of `run.json`.
-fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: String, planned: &Plan) -> RunFacts {
+fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: String, planned: &Plan) -> RunFacts {
     let scenario = &options.scenario;
     let tool_version = format!("version {} revision {REVISION}", env!("CARGO_PKG_VERSION"));
     RunFacts {
@@ -152,20 +151,20 @@ fn facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: Stri
     }
 }
 
-impl Aftermath {
+impl RunProblems {
     /// Records an error as a problem, and returns `None` for it.
     fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
         result.map_err(|error| self.problems.push(format!("{error:#}"))).ok()
     }
 
-    /// Like [`Self::note`], but only for an unavailable node.
+    /// Like [`Self::record`], but only for an unavailable node.
     ///
     /// # Errors
     /// Any other error: the tool left a fault half done, and the checker would blame the system for
     /// it.
-    fn note_of_nodes<T>(&mut self, result: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
+    fn note_unavailable_node<T>(&mut self, result: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
         match result {
-            Err(error) if !error.is::<NotThere>() => Err(error),
+            Err(error) if !error.is::<NodeUnavailable>() => Err(error),
             result => Ok(self.note(result)),
         }
     }
@@ -177,7 +176,7 @@ struct Phases<'a> {
     scenario: &'a Scenario,
     cluster: &'a Arc<Cluster>,
     recorder: &'a Recorder,
-    market: &'a Arc<Market>,
+    market: &'a Arc<Workload>,
     progress: &'a Progress,
     planned: &'a Plan,
 }
@@ -190,36 +189,40 @@ impl Phases<'_> {
 
     /// Runs the phases from warm-up to drain. Failures of the system are only recorded, because the
     /// checker finds them in the history. Returns early with the reason if a guard forbids a fault.
-    async fn go(&self, epoch_ms: u64, log: LogFile, aftermath: &mut Aftermath) -> anyhow::Result<Option<String>> {
+    async fn run(&self, epoch_ms: u64, log: LogFile, aftermath: &mut RunProblems) -> anyhow::Result<Option<String>> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
         let arrivals = {
             let (market, scenario, seed) = (Arc::clone(self.market), scenario.clone(), self.options.seed);
-            tokio::spawn(async move { traffic::arrive(&market, &scenario, seed, epoch_ms).await })
+            tokio::spawn(async move { traffic::run_arrivals(&market, &scenario, seed, epoch_ms).await })
         };
-        let actors = Offices::open(self.market, scenario, self.options.seed, epoch_ms);
+        let actors = BackgroundActors::start(self.market, scenario, self.options.seed, epoch_ms);
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
         let landed = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };
-        let surroundings =
-            faults::Surroundings { cluster: self.cluster, provider: &self.market.provider, recorder: self.recorder, log: &log };
+        let surroundings = faults::InjectionContext {
+            cluster: self.cluster,
+            provider: &self.market.provider,
+            recorder: self.recorder,
+            log: &log,
+        };
         let injected = faults::inject(surroundings, self.planned, &scenario.guards, faults_from, landed).await;
-        let injected = aftermath.note_of_nodes(injected)?.unwrap_or_default();
+        let injected = aftermath.note_unavailable_node(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {
             return Ok(injected.refused);
         }
         tokio::time::sleep_until(faults_from + scenario.phases.faults.get()).await;
 
-        aftermath.note_of_nodes(self.cluster.heal().await)?;
+        aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
         arrivals.await.context("the arrival task panicked")?;
         let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
-        actors.close(wait).await?;
+        actors.stop(wait).await?;
         if !self.market.wait_finished(wait).await {
             // Otherwise their writes could arrive after the scan.
             self.market.close().await;
@@ -230,10 +233,10 @@ impl Phases<'_> {
         }
         // The order matters. Once no node is processing a call, and a fresh write has committed, a
         // call that is absent never took effect.
-        outlast_what_was_given_up(self.market).await;
-        aftermath.note(buy_fresh(self.market, scenario, self.options.seed, epoch_ms).await);
+        wait_out_abandoned_calls(self.market).await;
+        aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
         self.enter("ask", Phase::Ask)?;
-        ask_unknowns(self.market, scenario.bounds.known.get()).await?;
+        resolve_unknowns(self.market, scenario.bounds.known.get()).await?;
         self.enter("drain", Phase::Drain)?;
         self.market.client.wait_silent().await;
         aftermath.note(converge(self.cluster, scenario.traffic.payment_window.get()).await);
@@ -242,15 +245,15 @@ impl Phases<'_> {
 }
 
 /// The actors that run alongside the buyers: the operator, the refund clerk and the auditor.
-struct Offices {
+struct BackgroundActors {
     stop: watch::Sender<bool>,
     operator: JoinHandle<Result<(), HistoryClosed>>,
     clerk: JoinHandle<Result<(), HistoryClosed>>,
     auditor: JoinHandle<Result<(), HistoryClosed>>,
 }
 
-impl Offices {
-    fn open(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+impl BackgroundActors {
+    fn start(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
         let (stop, stopped) = watch::channel(false);
         let (policy, middle) = (scenario.traffic.policy, scenario.traffic_length() / 2);
         let operators_market = Arc::clone(market);
@@ -276,7 +279,7 @@ impl Offices {
 
     /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
     /// unknown, and are looked up later.
-    async fn close(self, wait: Duration) -> anyhow::Result<()> {
+    async fn stop(self, wait: Duration) -> anyhow::Result<()> {
         self.stop.send_replace(true);
         for mut actor in [self.operator, self.clerk, self.auditor] {
             match tokio::time::timeout(wait, &mut actor).await {
@@ -335,12 +338,12 @@ impl Collectors {
         for sample in self.samples {
             sample.await.context("a status watcher panicked")??;
         }
-        let readers = async { Ok((ended(self.log, "log").await?, ended(self.events, "events").await?)) };
+        let readers = async { Ok((join_reader(self.log, "log").await?, join_reader(self.events, "events").await?)) };
         tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
     }
 }
 
-async fn ended<T>(reader: JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
+async fn join_reader<T>(reader: JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
     reader.await.with_context(|| format!("the reader of the {what} panicked"))?
 }
 
@@ -352,12 +355,12 @@ mod tests {
 
     #[test]
     fn unavailable_node_is_a_problem_but_a_failed_injection_is_an_error() {
-        let mut aftermath = Aftermath::default();
-        let not_there = Err(NotThere("node 2 ended".into())).context("after fault 7");
-        assert!(matches!(aftermath.note_of_nodes::<()>(not_there), Ok(None)));
+        let mut aftermath = RunProblems::default();
+        let not_there = Err(NodeUnavailable("node 2 ended".into())).context("after fault 7");
+        assert!(matches!(aftermath.note_unavailable_node::<()>(not_there), Ok(None)));
         assert_eq!(aftermath.problems, ["after fault 7: node 2 ended"]);
         let busy = Err(anyhow!("umount: target is busy")).context("after fault 7");
-        assert!(aftermath.note_of_nodes::<()>(busy).is_err());
-        assert!(matches!(aftermath.note_of_nodes(Ok(3)), Ok(Some(3))));
+        assert!(aftermath.note_unavailable_node::<()>(busy).is_err());
+        assert!(matches!(aftermath.note_unavailable_node(Ok(3)), Ok(Some(3))));
     }
 }

@@ -13,7 +13,7 @@ use crate::traffic::Gauges;
 
 /// The way in which a run displays its progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Live {
+pub enum ProgressMode {
     Nothing,
     /// One line a second, for logs and simple terminals.
     Lines,
@@ -24,20 +24,20 @@ pub enum Live {
 pub struct Progress {
     phase: Mutex<&'static str>,
     pub faults_landed: AtomicU32,
-    live: Live,
+    live: ProgressMode,
     /// Set while the full-screen view is open, which a line would garble.
     is_on_screen: AtomicBool,
 }
 
 impl Progress {
     #[must_use]
-    pub fn new(live: Live) -> Self {
+    pub fn new(live: ProgressMode) -> Self {
         let (faults_landed, is_on_screen) = (AtomicU32::new(0), AtomicBool::new(false));
         Self { phase: Mutex::new("start"), faults_landed, live, is_on_screen }
     }
 
     #[must_use]
-    pub fn live(&self) -> Live {
+    pub fn live(&self) -> ProgressMode {
         self.live
     }
 
@@ -56,13 +56,13 @@ impl Progress {
     }
 
     pub fn say(&self, line: &str) {
-        if self.says() {
+        if self.prints_lines() {
             say_aside!("{line}");
         }
     }
 
-    fn says(&self) -> bool {
-        self.live != Live::Nothing && !self.is_on_screen.load(Ordering::Relaxed)
+    fn prints_lines(&self) -> bool {
+        self.live != ProgressMode::Nothing && !self.is_on_screen.load(Ordering::Relaxed)
     }
 
     /// Prints until it is dropped.
@@ -75,7 +75,7 @@ impl Progress {
             ticks.tick().await;
             let issued = gauges.issued.load(Ordering::Relaxed);
             let issued_now = issued - std::mem::replace(&mut issued_before, issued);
-            if !self.says() {
+            if !self.prints_lines() {
                 continue;
             }
             let leader =

@@ -5,11 +5,11 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Instant;
 
-use crate::checks::evidence::{Evidence, Pointed, Scratch, beside};
+use crate::checks::evidence::{Citations, Evidence, Scratch, join};
 use crate::checks::liveness::timeline;
 use crate::checks::replication::corruption;
-use crate::checks::verdict::{JudgingMs, Verdict};
-use crate::checks::{OfLots, Replay, check_all};
+use crate::checks::verdict::{CheckDurations, Verdict};
+use crate::checks::{Replay, ShardResults, check_all};
 use crate::history::RunFolder;
 use crate::model::serial_code::SerialCodes;
 use crate::report;
@@ -21,11 +21,11 @@ use crate::report;
 /// failure of the tool, not a verdict. Missing or truncated evidence is not an error: it makes the
 /// verdict inconclusive.
 pub fn recheck(folder: &RunFolder) -> io::Result<Verdict> {
-    or_error_if_it_panics(|| judge_folder(folder))
+    panic_to_error(|| check_folder(folder))
 }
 
 /// Turns a panic of the checker into a failure of the tool.
-fn or_error_if_it_panics<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+fn panic_to_error<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     // This is unwind safe: only the folder's files are shared, and the next check reads them again.
     catch_unwind(AssertUnwindSafe(judging)).unwrap_or_else(|cause| {
         let text = cause.downcast_ref::<String>().map(String::as_str).or_else(|| cause.downcast_ref::<&str>().copied());
@@ -33,7 +33,7 @@ fn or_error_if_it_panics<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Resu
     })
 }
 
-fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
+fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let mut lap = Lap::start();
     let scratch = Scratch::create(folder.scratch())?;
     let (mut evidence, mut parts) = Evidence::read(folder, &scratch)?;
@@ -43,13 +43,13 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, &scratch, &folder.events())?;
     let sorted = parts.into_lots(&mut evidence)?;
     let replaying = lap.ms();
-    let (mut of_lots, moments) = OfLots::judge(&evidence, &sorted, &codes)?;
+    let (mut of_lots, moments) = ShardResults::judge(&evidence, &sorted, &codes)?;
     evidence.moments = moments;
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
     // Deleting gigabytes of scratch files takes as long as these checks.
-    let (findings, ()) = beside(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
-    let judging_ms = JudgingMs { reading, replaying, lots, whole: lap.ms() };
+    let (findings, ()) = join(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
+    let judging_ms = CheckDurations { reading, replaying, lots, whole: lap.ms() };
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);
@@ -58,7 +58,7 @@ fn judge_folder(folder: &RunFolder) -> io::Result<Verdict> {
     }
     std::fs::write(folder.verdict(), serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?)?;
     std::fs::write(folder.junit(), report::junit::render(&verdict)?)?;
-    let pointed = Pointed::read(folder, &evidence.log, &verdict.findings())?;
+    let pointed = Citations::read(folder, &evidence.log, &verdict.findings())?;
     std::fs::write(folder.report(), report::page::render(&evidence, &writes, &pointed, &verdict))?;
     Ok(verdict)
 }
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn checker_panic_is_a_tool_failure() {
-        let error = or_error_if_it_panics::<()>(|| panic!("overflow")).unwrap_err();
+        let error = panic_to_error::<()>(|| panic!("overflow")).unwrap_err();
         assert!(error.to_string().contains("overflow"), "{error}");
     }
 }

@@ -9,19 +9,19 @@ use anyhow::{bail, ensure};
 use futures_util::StreamExt;
 use tokio::time::Instant;
 
-use crate::client::Way;
+use crate::client::Transport;
 use crate::cluster::Cluster;
 use crate::history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
 use crate::scenario::{Clients, Scenario, Share};
-use crate::traffic::Market;
+use crate::traffic::Workload;
 use crate::traffic::plan;
-use crate::traffic::retry::Wish;
+use crate::traffic::retry::RetryableCall;
 
 /// First session id for lookups. Buyers use lower ids, and notifications higher ones.
 const FIRST_SESSION: u32 = 1 << 30;
 /// Polling interval while the replicas converge.
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for the leader to expire an order after its payment window.
 const EXPIRY_SLACK: Duration = Duration::from_secs(5);
 /// Orders with a longer payment window are left unpaid, without waiting for them to expire.
@@ -29,7 +29,7 @@ const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
 
 /// Waits until no node can still be processing an abandoned call. A call that is absent after one
 /// more write then never takes effect.
-pub(super) async fn outlast_what_was_given_up(market: &Market) {
+pub(super) async fn wait_out_abandoned_calls(market: &Workload) {
     market.client.wait_silent().await;
     let is_any_left = !market.left_unknown.lock().is_empty();
     if is_any_left {
@@ -50,24 +50,27 @@ fn server_deadline(clients: &Clients) -> Duration {
 ///
 /// # Errors
 /// The history can no longer be written.
-pub(super) async fn ask_unknowns(market: &Market, bound: Duration) -> Result<(), HistoryClosed> {
+pub(super) async fn resolve_unknowns(market: &Workload, bound: Duration) -> Result<(), HistoryClosed> {
     let left = std::mem::take(&mut *market.left_unknown.lock());
-    let questions = left.into_iter().filter_map(|request| question(&request)).zip(FIRST_SESSION..);
+    let questions = left.into_iter().filter_map(|request| lookup_for(&request)).zip(FIRST_SESSION..);
     let asking = futures_util::stream::iter(questions)
         .map(|(request, session)| async move {
             let first_node = usize::try_from(session).unwrap_or_default();
-            let way = Way::Unary { deadline_on_wire: false };
+            let way = Transport::Unary { deadline_on_wire: false };
             let intended_ns = market.client.recorder().now_ns();
-            market.until_known(Wish { session, intended_ns, purpose: Purpose::Ask, request, first_node, way }).await.map(drop)
+            market
+                .until_known(RetryableCall { session, intended_ns, purpose: Purpose::Ask, request, first_node, way })
+                .await
+                .map(drop)
         })
-        .buffer_unordered(limits::ASK_IN_FLIGHT_MAX)
+        .buffer_unordered(limits::LOOKUPS_IN_FLIGHT_MAX)
         .fold(Ok(()), |all, one| async move { all.and(one) });
     tokio::time::timeout(bound, asking).await.unwrap_or(Ok(()))
 }
 
 /// The request that reveals the outcome of `request`: a read, or a retry if no read shows it. A
 /// read has no outcome to resolve.
-fn question(request: &Request) -> Option<Request> {
+fn lookup_for(request: &Request) -> Option<Request> {
     let consistency = Consistency::Linearizable;
     match request {
         Request::PlaceOrder { order, .. } | Request::CancelOrder { order } | Request::VoidOrder { order } => {
@@ -91,19 +94,24 @@ fn question(request: &Request) -> Option<Request> {
 
 /// Places new orders through each node in turn, and pays them. A node must accept its own orders,
 /// because failing over would hide a node that never recovers.
-pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<()> {
+pub(super) async fn place_fresh_orders(
+    market: &Arc<Workload>,
+    scenario: &Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) -> anyhow::Result<()> {
     let nodes = market.client.node_ids().count();
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
         let buyer = plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms);
-        let place = Wish {
+        let place = RetryableCall {
             session: number,
             intended_ns: market.client.recorder().now_ns(),
             purpose: Purpose::FreshWrite,
             request: buyer.place(),
             first_node: 0,
-            way: Way::Unary { deadline_on_wire: false },
+            way: Transport::Unary { deadline_on_wire: false },
         };
         // A healthy cluster refuses the order if the series is sold out.
         if matches!(place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?, Outcome::Refused { .. }) {
@@ -120,9 +128,14 @@ pub(super) async fn buy_fresh(market: &Arc<Market>, scenario: &Scenario, seed: u
 
 /// A node that does not accept the order `within` the time loses its turns, and the next node gets
 /// the same order. The lookups must follow a fresh write, and this order must not stay unknown.
-async fn place_in_turn(market: &Market, turns: &mut VecDeque<usize>, place: Wish, within: Duration) -> anyhow::Result<Outcome> {
+async fn place_in_turn(
+    market: &Workload,
+    turns: &mut VecDeque<usize>,
+    place: RetryableCall,
+    within: Duration,
+) -> anyhow::Result<Outcome> {
     while let Some(first_node) = turns.pop_front() {
-        if let Some(outcome) = market.until_known_there(Wish { first_node, ..place.clone() }, within).await? {
+        if let Some(outcome) = market.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await? {
             turns.push_back(first_node);
             return Ok(outcome);
         }
@@ -151,7 +164,7 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
             bail!("the replicas did not converge: their (applied, last) indexes are {positions:?}");
         }
         before = Some(positions);
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -159,14 +172,14 @@ pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> any
 mod tests {
     use super::*;
     use crate::scenario::Span;
-    use crate::traffic::tests::{UNUSED_PORT, a_market};
+    use crate::traffic::tests::{UNUSED_PORT, test_workload};
 
     #[tokio::test]
     async fn fresh_order_fails_over_to_every_node() {
-        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |_| {});
+        let (market, recorded) = test_workload(&[UNUSED_PORT; 3], |_| {});
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.bounds.known = Span::from_millis(100);
-        let error = buy_fresh(&market, &scenario, 1, 0).await.unwrap_err();
+        let error = place_fresh_orders(&market, &scenario, 1, 0).await.unwrap_err();
         assert_eq!(error.to_string(), "no node accepted a fresh order after the heal");
         let mut calls: Vec<_> = recorded.read(market).await.invokes.into_iter().map(|call| (call.node, call.request)).collect();
         calls.dedup();

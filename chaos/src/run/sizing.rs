@@ -9,13 +9,13 @@ use crate::history::{RunFacts, Sizing};
 use crate::limits;
 use crate::run::progress::Progress;
 use crate::scenario::Scenario;
-use crate::traffic::{Market, capacity_probe};
+use crate::traffic::{Workload, capacity_probe};
 
 /// Returns the scenario at the rate of this run, and records that rate in `facts`. A scenario that
 /// fixes its rate is returned unchanged, without a probe.
 pub(super) async fn size_load(
     options: &Options,
-    market: &Arc<Market>,
+    market: &Arc<Workload>,
     facts: &mut RunFacts,
     progress: &Progress,
 ) -> anyhow::Result<Scenario> {
@@ -24,8 +24,8 @@ pub(super) async fn size_load(
         return Ok(scenario.clone());
     }
     progress.enter("pace");
-    progress.say(&format!("measuring the cluster's capacity for {} s", limits::PACE_LASTS.as_secs()));
-    let capacity_per_s = capacity_probe::served(market, scenario, options.seed, facts.started_at_ms).await?;
+    progress.say(&format!("measuring the cluster's capacity for {} s", limits::CAPACITY_PROBE_LENGTH.as_secs()));
+    let capacity_per_s = capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms).await?;
     let sized = scenario.where_served(capacity_per_s);
     let (orders_per_s, orders_per_s_max) = (sized.traffic.orders.per_second(), scenario.traffic.orders.per_second());
     let sizing = Sizing { capacity_per_s, orders_per_s, orders_per_s_max };

@@ -29,9 +29,9 @@ const DAY_PEAK_HOURS: f64 = 20.0;
 /// The start and end of a surge's ramp, as shares of the time, and its peak as a multiple of the
 /// base rate. The ramp is slow enough to reveal the cluster's capacity, wherever that lies between
 /// the two rates.
-const SURGE_CLIMBS_FROM: f64 = 0.15;
-const SURGE_FROM: f64 = 0.4;
-const SURGE: f64 = 3.0;
+const SURGE_RAMP_START: f64 = 0.15;
+const SURGE_RAMP_END: f64 = 0.4;
+const SURGE_PEAK: f64 = 3.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -45,8 +45,9 @@ pub enum Arrivals {
 }
 
 /// The mean rate of a surge, as a multiple of its base rate.
-const SURGE_MEAN: f64 =
-    SURGE_CLIMBS_FROM + (SURGE_FROM - SURGE_CLIMBS_FROM) * f64::midpoint(1.0, SURGE) + SURGE * (1.0 - SURGE_FROM);
+const SURGE_MEAN: f64 = SURGE_RAMP_START
+    + (SURGE_RAMP_END - SURGE_RAMP_START) * f64::midpoint(1.0, SURGE_PEAK)
+    + SURGE_PEAK * (1.0 - SURGE_RAMP_END);
 
 impl Arrivals {
     /// The share of all arrivals that have come when `elapsed` (0 to 1) of the time has passed.
@@ -56,11 +57,11 @@ impl Arrivals {
         match self {
             Self::Steady => elapsed,
             Self::Surge => {
-                let (before, during) = (elapsed.min(SURGE_CLIMBS_FROM), (elapsed - SURGE_FROM).max(0.0));
-                let length = SURGE_FROM - SURGE_CLIMBS_FROM;
-                let climbed = (elapsed - SURGE_CLIMBS_FROM).clamp(0.0, length);
-                let climbing = climbed + (SURGE - 1.0) * climbed * climbed / (2.0 * length);
-                (before + climbing + SURGE * during) / SURGE_MEAN
+                let (before, during) = (elapsed.min(SURGE_RAMP_START), (elapsed - SURGE_RAMP_END).max(0.0));
+                let length = SURGE_RAMP_END - SURGE_RAMP_START;
+                let climbed = (elapsed - SURGE_RAMP_START).clamp(0.0, length);
+                let climbing = climbed + (SURGE_PEAK - 1.0) * climbed * climbed / (2.0 * length);
+                (before + climbing + SURGE_PEAK * during) / SURGE_MEAN
             }
             Self::Casn2024 => {
                 let (length_hours, total) = CASN2024_TOTALS[CASN2024_TOTALS.len() - 1];
@@ -94,7 +95,7 @@ fn activity_by(hour: f64) -> f64 {
 /// The mean rate of a surge that peaks at `highest` arrivals a second.
 #[must_use]
 pub fn mean_of_surge(highest: u32) -> u32 {
-    floor((f64::from(highest) * SURGE_MEAN / SURGE).round())
+    floor((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
 }
 
 /// How many of `total` buyers have arrived when `elapsed_ms` of `length_ms` have passed.

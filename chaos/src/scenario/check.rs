@@ -12,12 +12,12 @@ use crate::limits;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
-    within("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
+    check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| parameters::check_cpu("cluster.cpu", share))?;
     for (key, span) in [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)] {
-        span_within(key, span, Duration::from_secs(1), limits::PHASE_MAX)?;
+        check_span_range(key, span, Duration::from_secs(1), limits::PHASE_MAX)?;
     }
-    span_within("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
+    check_span_range("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
     check_traffic(scenario)?;
     check_clients(scenario)?;
     check_faults(scenario)?;
@@ -35,15 +35,15 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
 fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = !name.is_empty() && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     ensure!(is_plain, "name must consist of a-z, 0-9 and -, but is {name:?}");
-    within("name (length)", name.len(), 1, limits::NAME_CHARS_MAX)
+    check_range("name (length)", name.len(), 1, limits::NAME_CHARS_MAX)
 }
 
 fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
-    within("traffic.orders", traffic.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
+    check_range("traffic.orders", traffic.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
     if let Some(times) = traffic.times_served {
         ensure!(traffic.arrivals == Arrivals::Surge, "traffic.times_served needs arrivals = \"surge\"");
-        within("traffic.times_served", times, 1, limits::TIMES_SERVED_MAX)?;
+        check_range("traffic.times_served", times, 1, limits::SURGE_FACTOR_MAX)?;
     }
     if let Some(share) = traffic.capacity_share {
         ensure!(
@@ -55,25 +55,25 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
             "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of traffic.orders"
         );
     }
-    within("traffic.stamps_per_order_min", traffic.stamps_per_order_min, 1, limits::STAMPS_PER_ORDER_MAX)?;
-    within(
+    check_range("traffic.stamps_per_order_min", traffic.stamps_per_order_min, 1, limits::STAMPS_PER_ORDER_MAX)?;
+    check_range(
         "traffic.stamps_per_order_max",
         traffic.stamps_per_order_max,
         traffic.stamps_per_order_min,
         limits::STAMPS_PER_ORDER_MAX,
     )?;
-    within("traffic.accounts", traffic.accounts, 1, limits::ACCOUNTS_MAX)?;
-    span_within("traffic.payment_window", traffic.payment_window, Duration::from_secs(1), limits::PAYMENT_WINDOW_MAX)?;
+    check_range("traffic.accounts", traffic.accounts, 1, limits::ACCOUNTS_MAX)?;
+    check_span_range("traffic.payment_window", traffic.payment_window, Duration::from_secs(1), limits::PAYMENT_WINDOW_MAX)?;
     for (key, span) in [
         ("traffic.think_time_max", traffic.think_time_max),
         ("traffic.notice_delay_max", traffic.notice_delay_max),
         ("traffic.repeat_delay_max", traffic.repeat_delay_max),
         ("traffic.void_delay_max", traffic.void_delay_max),
     ] {
-        span_within(key, span, Duration::ZERO, limits::DELAY_MAX)?;
+        check_span_range(key, span, Duration::ZERO, limits::DELAY_MAX)?;
     }
     if let Some(interval) = traffic.audit_interval {
-        span_within("traffic.audit_interval", interval, Duration::from_millis(100), limits::DELAY_MAX)?;
+        check_span_range("traffic.audit_interval", interval, Duration::from_millis(100), limits::DELAY_MAX)?;
     }
     let shares = &traffic.shares;
     let endings = shares.cancel.ppm() + shares.never_pay.ppm() + shares.pay_late.ppm();
@@ -81,16 +81,16 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let after_issue = shares.void.ppm() + shares.stamp.ppm();
     ensure!(after_issue <= Share::WHOLE, "traffic.shares: void and stamp together must be at most 100%");
     if let Some(policy) = &traffic.policy {
-        within("traffic.policy.void_refund_percent", policy.void_refund_percent, 1, 100)?;
+        check_range("traffic.policy.void_refund_percent", policy.void_refund_percent, 1, 100)?;
         let (key, least) = ("traffic.policy.void_window", Duration::from_secs(1));
-        span_within(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
+        check_span_range(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
     }
     check_series(scenario)
 }
 
 fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     let series = &scenario.traffic.series;
-    within("traffic.series (count)", series.len(), 1, limits::SERIES_MAX)?;
+    check_range("traffic.series (count)", series.len(), 1, limits::SERIES_MAX)?;
     let mut codes: Vec<&str> = series.iter().map(|one| one.code.as_str()).collect();
     codes.sort_unstable();
     codes.dedup();
@@ -105,42 +105,42 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
             "traffic.series: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is {:?}",
             one.code
         );
-        within("traffic.series.capacity", one.capacity, 1, 1_000_000_000)?;
-        within("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
+        check_range("traffic.series.capacity", one.capacity, 1, 1_000_000_000)?;
+        check_range("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
     }
     Ok(())
 }
 
 fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     let clients = &scenario.clients;
-    span_within("clients.attempt_deadline", clients.attempt_deadline, Duration::from_millis(1), limits::DELAY_MAX)?;
-    span_within("clients.retry_pause", clients.retry_pause, Duration::from_millis(1), limits::DELAY_MAX)?;
-    span_within("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get(), limits::DELAY_MAX)?;
-    within("clients.attempts_max", clients.attempts_max, 1, limits::ATTEMPTS_MAX)?;
-    within("clients.connection_calls_max", clients.connection_calls_max, 1, limits::CONNECTION_CALLS_MAX)?;
-    within("clients.buyers_in_flight_max", clients.buyers_in_flight_max, 1, limits::BUYERS_IN_FLIGHT_MAX)
+    check_span_range("clients.attempt_deadline", clients.attempt_deadline, Duration::from_millis(1), limits::DELAY_MAX)?;
+    check_span_range("clients.retry_pause", clients.retry_pause, Duration::from_millis(1), limits::DELAY_MAX)?;
+    check_span_range("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get(), limits::DELAY_MAX)?;
+    check_range("clients.attempts_max", clients.attempts_max, 1, limits::ATTEMPTS_MAX)?;
+    check_range("clients.connection_calls_max", clients.connection_calls_max, 1, limits::CONNECTION_CALLS_MAX)?;
+    check_range("clients.buyers_in_flight_max", clients.buyers_in_flight_max, 1, limits::BUYERS_IN_FLIGHT_MAX)
 }
 
 fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     let faults = &scenario.faults;
     let may_overlap = faults.random.iter().any(|one| one.beside) || faults.at.iter().any(|one| one.beside);
-    let lasts_max = if may_overlap { limits::OVERLAPPING_LASTS_MAX } else { limits::DELAY_MAX };
+    let lasts_max = if may_overlap { limits::OVERLAPPING_FAULT_MAX } else { limits::DELAY_MAX };
     for random in &faults.random {
-        within("faults.random.count", random.count, 0, limits::FAULTS_MAX)?;
-        span_within("faults.random.lasts_max", random.lasts_max, random.lasts_min.get(), lasts_max)?;
+        check_range("faults.random.count", random.count, 0, limits::FAULTS_MAX)?;
+        check_span_range("faults.random.lasts_max", random.lasts_max, random.lasts_min.get(), lasts_max)?;
         check_kind("faults.random", scenario, random.kind, &random.parameters())?;
     }
     check_beside(&faults.random)?;
     for one in &faults.at {
-        span_within("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
-        span_within("faults.at.lasts", one.lasts, Duration::ZERO, lasts_max)?;
+        check_span_range("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
+        check_span_range("faults.at.lasts", one.lasts, Duration::ZERO, lasts_max)?;
         check_kind("faults.at", scenario, one.kind, &one.parameters())?;
     }
     for when in &faults.when {
         check_when(scenario, when)?;
     }
     for (kind, count) in &scenario.required.faults {
-        let planned = planned(scenario, *kind);
+        let planned = planned_count(scenario, *kind);
         ensure!(*count <= planned, "required.{} is {count}, but only {planned} are planned", kind.name());
     }
     Ok(())
@@ -162,19 +162,19 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
 
 fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     let phase = scenario.phases.faults;
-    within("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
-    within("faults.when.required", when.required, 0, when.times)?;
-    span_within("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
+    check_range("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
+    check_range("faults.when.required", when.required, 0, when.times)?;
+    check_span_range("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
     ensure!(!when.state.0.is_empty(), "faults.when.state names no measure, so it would always be true");
     for threshold in when.state.0.values() {
-        within("faults.when.state: at_least", threshold.at_least, 1, u64::MAX)?;
+        check_range("faults.when.state: at_least", threshold.at_least, 1, u64::MAX)?;
         let again_below = threshold.again_below.unwrap_or(threshold.at_least);
-        within("faults.when.state: again_below", again_below, 1, threshold.at_least)?;
+        check_range("faults.when.state: again_below", again_below, 1, threshold.at_least)?;
     }
     ensure!(!when.faults.is_empty(), "faults.when.faults is empty; add at least one fault");
     for (at, one) in when.faults.iter().enumerate() {
-        span_within("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
-        span_within("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_LASTS_MAX)?;
+        check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
+        check_span_range("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_FAULT_MAX)?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
         let (name, group) = (one.kind.name(), one.kind.hurt().means());
         let other = when.faults[..at].iter().find(|other| other.kind.hurt().means() == group);
@@ -205,15 +205,15 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
     let (guards, nodes) = (&scenario.guards, scenario.cluster.nodes);
     // A guard shorter than the run itself, with the longest possible delays, would stop every run.
     let length = scenario.traffic_length() + scenario.stay_max();
-    span_within("guards.wall_time", guards.wall_time, length, limits::WALL_TIME_MAX)?;
+    check_span_range("guards.wall_time", guards.wall_time, length, limits::WALL_TIME_MAX)?;
     if let Some(margin) = guards.quorum_margin {
-        within("guards.quorum_margin", margin, 0, nodes - (nodes / 2 + 1))?;
+        check_range("guards.quorum_margin", margin, 0, nodes - (nodes / 2 + 1))?;
     }
     if let Some(silence) = guards.no_contact {
-        span_within("guards.no_contact", silence, Duration::from_secs(1), limits::WALL_TIME_MAX)?;
+        check_span_range("guards.no_contact", silence, Duration::from_secs(1), limits::WALL_TIME_MAX)?;
     }
     let lasts = guards.money_at_risk.map(|money| money.lasts).unwrap_or_default();
-    span_within("guards.money_at_risk.lasts", lasts, Duration::ZERO, limits::WALL_TIME_MAX)
+    check_span_range("guards.money_at_risk.lasts", lasts, Duration::ZERO, limits::WALL_TIME_MAX)
 }
 
 fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Parameters) -> anyhow::Result<()> {
@@ -222,19 +222,19 @@ fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Para
     parameters::check(key, scenario, kind, parameters)
 }
 
-fn planned(scenario: &Scenario, kind: FaultKind) -> u32 {
+fn planned_count(scenario: &Scenario, kind: FaultKind) -> u32 {
     let random: u32 = scenario.faults.random.iter().filter(|one| one.kind == kind).map(|one| one.count).sum();
     let at: u32 = scenario.faults.at.iter().filter(|one| one.kind == kind).map(|_| 1).sum();
     let by_condition = |when: &FaultsWhen| when.faults.iter().filter(|one| one.kind == kind).map(|_| when.times).sum::<u32>();
     random + at + scenario.faults.when.iter().map(by_condition).sum::<u32>()
 }
 
-fn within<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> anyhow::Result<()> {
+fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> anyhow::Result<()> {
     ensure!(value >= min && value <= max, "{key} must be {min} to {max}, but is {value}");
     Ok(())
 }
 
-fn span_within(key: &str, value: Span, min: Duration, max: Duration) -> anyhow::Result<()> {
+fn check_span_range(key: &str, value: Span, min: Duration, max: Duration) -> anyhow::Result<()> {
     let shown = humantime::format_duration;
     ensure!(value.get() >= min && value.get() <= max, "{key} must be {} to {}, but is {value}", shown(min), shown(max));
     Ok(())

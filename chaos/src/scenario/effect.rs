@@ -2,7 +2,7 @@
 
 /// The effect of a fault, and how it is undone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hurt {
+pub enum FaultEffect {
     /// Terminates processes, then restarts them.
     Ends,
     /// Pauses processes, then resumes them.
@@ -65,7 +65,7 @@ pub enum Hurt {
 /// The mechanism that a fault uses. Faults of one group cannot overlap, because undoing one would
 /// undo the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Means {
+pub enum ExclusionGroup {
     /// Takes processes or their disks down, and brings them back.
     Processes,
     Pauses,
@@ -75,9 +75,9 @@ pub enum Means {
     Provider,
 }
 
-impl Hurt {
+impl FaultEffect {
     #[must_use]
-    pub const fn means(self) -> Means {
+    pub const fn means(self) -> ExclusionGroup {
         match self {
             Self::Ends
             | Self::CutsPower
@@ -96,12 +96,12 @@ impl Hurt {
             | Self::Drains
             | Self::StartsWrongly
             | Self::LimitsMemory
-            | Self::LimitsDescriptors => Means::Processes,
-            Self::StopsNotices | Self::SlowsNotices => Means::Provider,
-            Self::LimitsCpu => Means::Processors,
-            Self::WrongsClocks => Means::Clocks,
-            Self::Pauses => Means::Pauses,
-            Self::Cuts | Self::Resets | Self::Slows | Self::LosesPackets | Self::CorruptsPackets => Means::Links,
+            | Self::LimitsDescriptors => ExclusionGroup::Processes,
+            Self::StopsNotices | Self::SlowsNotices => ExclusionGroup::Provider,
+            Self::LimitsCpu => ExclusionGroup::Processors,
+            Self::WrongsClocks => ExclusionGroup::Clocks,
+            Self::Pauses => ExclusionGroup::Pauses,
+            Self::Cuts | Self::Resets | Self::Slows | Self::LosesPackets | Self::CorruptsPackets => ExclusionGroup::Links,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
-use super::{CrashPoint, FaultKind, FaultsWhen, Hurt, Limit, Means, Packets, Parameters, Span};
+use super::{CrashPoint, ExclusionGroup, FaultEffect, FaultKind, FaultsWhen, Limit, Packets, Parameters, Span};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
@@ -25,7 +25,7 @@ impl Faults {
     /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn need_network(&self) -> bool {
-        self.kinds().any(|kind| kind.hurt().means() == Means::Links)
+        self.kinds().any(|kind| kind.hurt().means() == ExclusionGroup::Links)
     }
 
     /// Whether each node needs a disk that the tool created.
@@ -34,12 +34,12 @@ impl Faults {
         let is_of_disks = |hurt| {
             matches!(
                 hurt,
-                Hurt::CutsPower
-                    | Hurt::StallsDisks
-                    | Hurt::SlowsDisks
-                    | Hurt::FailsDisks
-                    | Hurt::FillsDisks
-                    | Hurt::LowersDisks
+                FaultEffect::CutsPower
+                    | FaultEffect::StallsDisks
+                    | FaultEffect::SlowsDisks
+                    | FaultEffect::FailsDisks
+                    | FaultEffect::FillsDisks
+                    | FaultEffect::LowersDisks
             )
         };
         self.kinds().any(|kind| is_of_disks(kind.hurt()))
@@ -48,19 +48,21 @@ impl Faults {
     /// Whether a fault needs control groups.
     #[must_use]
     pub fn need_groups(&self) -> bool {
-        self.kinds().any(|kind| matches!(kind.hurt(), Hurt::LimitsCpu | Hurt::LimitsMemory))
+        self.kinds().any(|kind| matches!(kind.hurt(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
     }
 
     /// Whether the tool must be able to set another process's descriptor limit.
     #[must_use]
     pub fn need_descriptors(&self) -> bool {
-        self.kinds().any(|kind| kind.hurt() == Hurt::LimitsDescriptors)
+        self.kinds().any(|kind| kind.hurt() == FaultEffect::LimitsDescriptors)
     }
 
     /// Whether the node binary needs the `drill-controls` feature.
     #[must_use]
     pub fn need_controls(&self) -> bool {
-        self.kinds().any(|kind| matches!(kind.hurt(), Hurt::WrongsClocks | Hurt::Crashes | Hurt::InterruptsInstalls))
+        self.kinds().any(|kind| {
+            matches!(kind.hurt(), FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls)
+        })
     }
 
     pub(crate) fn kinds(&self) -> impl Iterator<Item = FaultKind> {

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Hurt;
+use super::FaultEffect;
 
-/// Takes one row for each kind: its name in scenarios, its [`Hurt`], the role of its target, and
+/// Takes one row for each kind: its name in scenarios, its [`FaultEffect`], the role of its target, and
 /// the minimum cluster size.
 macro_rules! kinds {
     ($( $(#[$doc:meta])* $kind:ident $name:literal $hurt:ident $role:literal $nodes_min:literal; )*) => {
@@ -22,8 +22,8 @@ macro_rules! kinds {
             }
 
             #[must_use]
-            pub const fn hurt(self) -> Hurt {
-                match self { $( Self::$kind => Hurt::$hurt, )* }
+            pub const fn hurt(self) -> FaultEffect {
+                match self { $( Self::$kind => FaultEffect::$hurt, )* }
             }
 
             /// The role that the target must have for the fault to count. Empty means any role.
@@ -176,17 +176,17 @@ impl FaultKind {
     pub const fn ends(self) -> bool {
         matches!(
             self.hurt(),
-            Hurt::Ends
-                | Hurt::CutsPower
-                | Hurt::FailsDisks
-                | Hurt::FillsDisks
-                | Hurt::Damages
-                | Hurt::Crashes
-                | Hurt::InterruptsInstalls
-                | Hurt::EndsHandovers
-                | Hurt::TearsLogs
-                | Hurt::EndsStarts
-                | Hurt::StartsWrongly
+            FaultEffect::Ends
+                | FaultEffect::CutsPower
+                | FaultEffect::FailsDisks
+                | FaultEffect::FillsDisks
+                | FaultEffect::Damages
+                | FaultEffect::Crashes
+                | FaultEffect::InterruptsInstalls
+                | FaultEffect::EndsHandovers
+                | FaultEffect::TearsLogs
+                | FaultEffect::EndsStarts
+                | FaultEffect::StartsWrongly
         )
     }
 
@@ -205,13 +205,13 @@ impl FaultKind {
         !is_of_links
             && !matches!(
                 self.hurt(),
-                Hurt::WrongsClocks
-                    | Hurt::LimitsCpu
-                    | Hurt::LowersDisks
-                    | Hurt::SlowsDisks
-                    | Hurt::Drains
-                    | Hurt::StopsNotices
-                    | Hurt::SlowsNotices
+                FaultEffect::WrongsClocks
+                    | FaultEffect::LimitsCpu
+                    | FaultEffect::LowersDisks
+                    | FaultEffect::SlowsDisks
+                    | FaultEffect::Drains
+                    | FaultEffect::StopsNotices
+                    | FaultEffect::SlowsNotices
             )
     }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Hurt, Share, Size};
+use super::{FaultEffect, Share, Size};
 
 /// `{ cpu = "10%" }`, `{ memory = "48MiB" }`, `{ descriptors = 4 }`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
@@ -18,11 +18,11 @@ pub enum Limit {
 
 impl Limit {
     #[must_use]
-    pub const fn hurt(self) -> Hurt {
+    pub const fn hurt(self) -> FaultEffect {
         match self {
-            Self::Cpu(_) => Hurt::LimitsCpu,
-            Self::Memory(_) => Hurt::LimitsMemory,
-            Self::Descriptors(_) => Hurt::LimitsDescriptors,
+            Self::Cpu(_) => FaultEffect::LimitsCpu,
+            Self::Memory(_) => FaultEffect::LimitsMemory,
+            Self::Descriptors(_) => FaultEffect::LimitsDescriptors,
         }
     }
 }

@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
-pub use effect::{Hurt, Means};
+pub use effect::{ExclusionGroup, FaultEffect};
 pub use failure::FailureOf2024;
 pub use faults::{FaultAt, Faults, RandomFaults, Required};
 pub use guards::{Guards, MoneyAtRisk};
@@ -45,6 +45,9 @@ pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 
 use crate::history::{Bounds, RequiredFault};
 use crate::limits;
+
+#[doc(hidden)]
+pub use crate::aliases::scenario::*;
 
 /// The name and text of each built-in scenario.
 pub const BUILT_IN: [(&str, &str); 37] = [
@@ -296,7 +299,7 @@ impl Scenario {
         let mut provoked = self.provokes.clone();
         provoked.insert(FailureOf2024::PaidButNoQuota);
         let double_payments = u64::from(self.buyers()) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
-        if double_payments >= limits::DOUBLE_PAYMENTS_SURE {
+        if double_payments >= limits::DOUBLE_PAYMENTS_EXPECTED_MIN {
             provoked.insert(FailureOf2024::PaidTwice);
         }
         // The clerk lists the refunds due throughout the run.

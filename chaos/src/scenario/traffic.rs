@@ -7,7 +7,7 @@ use toml::{Table, Value};
 use super::{Arrivals, Rate, Share, Span};
 
 /// The presets that `like` can name.
-const KINDS: [(&str, &str); 1] = [("ordinary", include_str!("../../scenarios/traffic/ordinary.toml"))];
+const PRESETS: [(&str, &str); 1] = [("ordinary", include_str!("../../scenarios/traffic/ordinary.toml"))];
 
 /// Deserialises `[traffic]`, taking omitted keys from the preset that `like` names.
 pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
@@ -15,8 +15,8 @@ pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     let mut whole = match given.remove("like") {
         None => Table::new(),
         Some(like) => {
-            let kind = KINDS.iter().find(|(name, _)| like.as_str() == Some(name));
-            let names = KINDS.map(|(name, _)| name).join(", ");
+            let kind = PRESETS.iter().find(|(name, _)| like.as_str() == Some(name));
+            let names = PRESETS.map(|(name, _)| name).join(", ");
             let (_, text) = kind.ok_or_else(|| D::Error::custom(format!("like must be one of {names}, but is {like}")))?;
             text.parse().expect("built-in presets are valid TOML")
         }

@@ -9,16 +9,16 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::watch;
 
-use crate::client::{Answer, Call, Gateway, Way};
+use crate::client::{Call, CallResult, Gateway, Transport};
 use crate::history::{
     HistoryClosed, OrderList, OrderState, Outcome, PaymentList, PaymentState, Period, Purpose, Read, ReadAnswer, Request,
 };
 use crate::limits;
 use crate::scenario::{Scenario, Span};
-use crate::traffic::Market;
+use crate::traffic::Workload;
 
 pub struct Auditor {
-    market: Arc<Market>,
+    market: Arc<Workload>,
     random: ChaCha8Rng,
     interval: Span,
     accounts: u32,
@@ -29,7 +29,7 @@ pub struct Auditor {
 impl Auditor {
     /// Returns `None` if the scenario has no auditor.
     #[must_use]
-    pub fn new(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
+    pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
         Some(Self { market: Arc::clone(market), random, interval, accounts: scenario.traffic.accounts, epoch_ms })
@@ -46,7 +46,7 @@ impl Auditor {
         while !*stop.borrow() {
             ticks.tick().await;
             let (list, node) = (self.draw(), nodes[self.random.random_range(0..nodes.len())]);
-            self.look_through(list, node, &stop).await?;
+            self.read_pages(list, node, &stop).await?;
         }
         Ok(())
     }
@@ -60,7 +60,7 @@ impl Auditor {
                 Request::ListOrders(Box::new(OrderList { account, page_size, ..OrderList::default() }))
             }
             1 => {
-                let states = STATES_OF_ORDERS[self.random.random_range(0..STATES_OF_ORDERS.len())];
+                let states = ORDER_STATE_FILTERS[self.random.random_range(0..ORDER_STATE_FILTERS.len())];
                 Request::ListOrders(Box::new(OrderList {
                     states: states.to_vec(),
                     placed: period,
@@ -89,7 +89,7 @@ impl Auditor {
     }
 
     /// Reads the pages of one list, all from the same node.
-    async fn look_through(&self, mut list: Request, node: u16, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
+    async fn read_pages(&self, mut list: Request, node: u16, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         for _ in 0..limits::AUDIT_PAGES_MAX {
             if *stop.borrow() {
                 break;
@@ -100,10 +100,10 @@ impl Auditor {
                 node,
                 purpose: Purpose::Traffic,
                 request: list.clone(),
-                way: Way::Unary { deadline_on_wire: false },
+                way: Transport::Unary { deadline_on_wire: false },
             };
-            let Answer::Sent(_, Outcome::Read(page)) = self.market.client.send(call, None).await? else { break };
-            if !go_on(&mut list, page) {
+            let CallResult::Sent(_, Outcome::Read(page)) = self.market.client.send(call, None).await? else { break };
+            if !advance_page(&mut list, page) {
                 break;
             }
         }
@@ -113,7 +113,7 @@ impl Auditor {
 
 /// State filters: all orders, those awaiting payment, those that ever had serials, and those that
 /// never had.
-const STATES_OF_ORDERS: [&[OrderState]; 4] = [
+const ORDER_STATE_FILTERS: [&[OrderState]; 4] = [
     &[],
     &[OrderState::AwaitingPayment],
     &[OrderState::Issued, OrderState::Voided],
@@ -121,7 +121,7 @@ const STATES_OF_ORDERS: [&[OrderState]; 4] = [
 ];
 
 /// Turns the request into that for the next page. Returns false after the last page.
-fn go_on(list: &mut Request, page: Read) -> bool {
+fn advance_page(list: &mut Request, page: Read) -> bool {
     match (list, page.answer) {
         (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => {
             list.after = orders.last().map(|order| order.order).or(list.after);

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::Market;
+use super::Workload;
 use super::charge::Charge;
 use super::plan::{AfterIssue, Buyer, Ending};
-use super::retry::Wish;
-use crate::client::{Way, consistency};
+use super::retry::RetryableCall;
+use crate::client::{Transport, consistency};
 use crate::history::{
     Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request, SerialsSeen, WriteAnswer,
     Written,
@@ -16,8 +16,8 @@ use crate::history::{
 
 /// # Errors
 /// The history can no longer be written.
-pub(super) async fn buy(market: &Arc<Market>, plan: Buyer, intended_ns: u64) -> Result<(), HistoryClosed> {
-    let mut visit = Visit { market, calls: 0, plan: &plan, has_left: false };
+pub(super) async fn buy(market: &Arc<Workload>, plan: Buyer, intended_ns: u64) -> Result<(), HistoryClosed> {
+    let mut visit = BuyerSession { market, calls: 0, plan: &plan, has_left: false };
     let placed = visit.write(Purpose::Traffic, plan.place(), Some(intended_ns)).await?;
     let Some(Outcome::Written(_)) = placed else {
         // The order was refused for lack of stock, or the buyer gave up, so there is nothing to
@@ -31,13 +31,13 @@ pub(super) async fn buy(market: &Arc<Market>, plan: Buyer, intended_ns: u64) -> 
     if plan.order_again_with_other_body {
         visit.write(Purpose::Conflict, plan.place_with_other_body(), None).await?;
     }
-    visit.ask_order().await?;
+    visit.read_order().await?;
     sleep_ms(plan.think_ms).await;
     match plan.ending {
         Ending::Leaves => return Ok(()),
         Ending::Cancels { pays_all_the_same } => {
             visit.write(Purpose::Traffic, Request::CancelOrder { order: plan.order }, None).await?;
-            visit.ask_order().await?;
+            visit.read_order().await?;
             if !pays_all_the_same {
                 return visit.after_issue(None).await;
             }
@@ -53,8 +53,8 @@ async fn sleep_ms(ms: u64) {
     tokio::time::sleep(Duration::from_millis(ms)).await;
 }
 
-struct Visit<'a> {
-    market: &'a Arc<Market>,
+struct BuyerSession<'a> {
+    market: &'a Arc<Workload>,
     plan: &'a Buyer,
     /// Calls sent so far. Each goes to the next node.
     calls: usize,
@@ -62,7 +62,7 @@ struct Visit<'a> {
     has_left: bool,
 }
 
-impl Visit<'_> {
+impl BuyerSession<'_> {
     /// Makes all charges at once, then follows up on each. Returns the serials if one was applied.
     async fn pay(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
         if self.has_left {
@@ -79,7 +79,7 @@ impl Visit<'_> {
             // The provider drops the sender only if the history is closed.
             let outcome = answered.await.map_err(|_| HistoryClosed)?;
             if charge.order == self.plan.order {
-                issued = self.look_at(charge, &outcome).await?.or(issued);
+                issued = self.follow_up_payment(charge, &outcome).await?.or(issued);
             }
         }
         Ok(issued)
@@ -94,7 +94,7 @@ impl Visit<'_> {
             AfterIssue::Voids { after_ms, beside } => {
                 sleep_ms(*after_ms).await;
                 self.void(*beside).await?;
-                self.ask_order().await?;
+                self.read_order().await?;
                 if let (Some(serials), true) = (&issued, plan.verifies_serial) {
                     self.verify(serials, None).await?;
                 }
@@ -112,7 +112,7 @@ impl Visit<'_> {
                     let document = *document;
                     self.write(purpose, Request::StampDocument { order, document }, None).await?;
                 }
-                self.ask_order().await?;
+                self.read_order().await?;
                 if *then_voids {
                     self.write(Purpose::Traffic, Request::VoidOrder { order }, None).await?;
                 }
@@ -130,7 +130,7 @@ impl Visit<'_> {
         let order = self.plan.order;
         let void = Request::VoidOrder { order };
         if let Some(document) = beside {
-            let mut other = Visit { calls: self.calls + 1, ..*self };
+            let mut other = BuyerSession { calls: self.calls + 1, ..*self };
             let stamp = Request::StampDocument { order, document };
             let (voided, stamped) =
                 tokio::join!(self.write(Purpose::Traffic, void.clone(), None), other.write(Purpose::Traffic, stamp, None));
@@ -147,24 +147,24 @@ impl Visit<'_> {
     }
 
     /// Follows up on a payment. Returns the serials if it was applied.
-    async fn look_at(&mut self, charge: &Charge, answer: &Outcome) -> Result<Option<SerialsSeen>, HistoryClosed> {
+    async fn follow_up_payment(&mut self, charge: &Charge, answer: &Outcome) -> Result<Option<SerialsSeen>, HistoryClosed> {
         let Outcome::Written(Written { answer, .. }) = answer else { return Ok(None) };
         let is_applied = answer.payment_outcome() == Some(PaymentOutcome::Applied);
         if is_applied {
             self.market.gauges.issued.fetch_add(1, Ordering::Relaxed);
         }
         if self.plan.payment_again_with_other_body {
-            let way = if let Way::Webhook(_) = charge.way { charge.way } else { self.way_of_writes() };
+            let way = if let Transport::Webhook(_) = charge.way { charge.way } else { self.write_transport() };
             self.send(Purpose::Conflict, charge.notice_with_other_body(), None, way).await?;
         }
-        self.ask_order().await?;
+        self.read_order().await?;
         if self.plan.asks_payment {
             let consistency = consistency(self.plan.asks_stale);
             self.read(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
         }
         let serials = match answer {
             WriteAnswer::Recorded { serials, .. } => serials.clone(),
-            WriteAnswer::Noticed { .. } if is_applied && self.plan.wants_serials() => self.ask_serials().await?,
+            WriteAnswer::Noticed { .. } if is_applied && self.plan.wants_serials() => self.read_serials().await?,
             _ => None,
         };
         if let (Some(serials), true) = (&serials, self.plan.verifies_serial) {
@@ -174,7 +174,7 @@ impl Visit<'_> {
     }
 
     /// Reads the serials from the order, because the response to a webhook goes to the gateway.
-    async fn ask_serials(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
+    async fn read_serials(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
         let order = Request::GetOrder { order: self.plan.order, consistency: Consistency::Linearizable };
         match self.read(order).await? {
             Some(Outcome::Read(Read { answer: ReadAnswer::Order(order), .. })) => Ok(order.serials),
@@ -192,7 +192,7 @@ impl Visit<'_> {
         Ok(())
     }
 
-    async fn ask_order(&mut self) -> Result<(), HistoryClosed> {
+    async fn read_order(&mut self) -> Result<(), HistoryClosed> {
         if !self.plan.asks_order {
             return Ok(());
         }
@@ -210,15 +210,15 @@ impl Visit<'_> {
         request: Request,
         intended_ns: Option<u64>,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        self.send(purpose, request, intended_ns, self.way_of_writes()).await
+        self.send(purpose, request, intended_ns, self.write_transport()).await
     }
 
-    fn way_of_writes(&self) -> Way {
-        if self.plan.through_stream { Way::Stream } else { self.unary() }
+    fn write_transport(&self) -> Transport {
+        if self.plan.through_stream { Transport::Stream } else { self.unary() }
     }
 
-    fn unary(&self) -> Way {
-        Way::Unary { deadline_on_wire: self.plan.deadline_on_wire }
+    fn unary(&self) -> Transport {
+        Transport::Unary { deadline_on_wire: self.plan.deadline_on_wire }
     }
 
     async fn send(
@@ -226,7 +226,7 @@ impl Visit<'_> {
         purpose: Purpose,
         request: Request,
         intended_ns: Option<u64>,
-        way: Way,
+        way: Transport,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         if self.has_left {
             return Ok(None);
@@ -234,7 +234,7 @@ impl Visit<'_> {
         let intended_ns = intended_ns.unwrap_or_else(|| self.market.client.recorder().now_ns());
         let first_node = self.plan.first_node + self.calls;
         self.calls += 1;
-        let wish = Wish { session: self.plan.number, intended_ns, purpose, request, first_node, way };
+        let wish = RetryableCall { session: self.plan.number, intended_ns, purpose, request, first_node, way };
         if !self.plan.believes_not_done {
             return self.market.until_known(wish).await;
         }
@@ -247,7 +247,7 @@ impl Visit<'_> {
 #[cfg(test)]
 mod tests {
     use super::super::plan;
-    use super::super::tests::{Recorded, UNUSED_PORT, a_market};
+    use super::super::tests::{Recorded, UNUSED_PORT, test_workload};
     use super::*;
     use crate::scenario::Scenario;
 
@@ -255,7 +255,7 @@ mod tests {
     /// use.
     #[tokio::test]
     async fn buyer_future_is_a_few_kilobytes() {
-        let (market, _) = a_market(&[UNUSED_PORT], |_| {});
+        let (market, _) = test_workload(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let bytes = size_of_val(&buy(&market, plan::buyer(&scenario, 1, 1, 0), 0));
         assert!(bytes <= 12 << 10, "{bytes} bytes");
@@ -263,10 +263,10 @@ mod tests {
 
     #[tokio::test]
     async fn buyer_that_believes_not_done_sends_nothing_more() {
-        let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
+        let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = Buyer { believes_not_done: true, through_stream: false, ..plan::buyer(&scenario, 1, 1, 0) };
-        let mut visit = Visit { market: &market, plan: &plan, calls: 0, has_left: false };
+        let mut visit = BuyerSession { market: &market, plan: &plan, calls: 0, has_left: false };
         let told = visit.write(Purpose::Traffic, plan.place(), None).await;
         assert!(matches!(told, Ok(Some(Outcome::NotDone { .. }))), "{told:?}");
         assert_eq!(visit.write(Purpose::Traffic, plan.place(), None).await, Ok(None));

@@ -11,7 +11,7 @@ use anyhow::{Context, ensure};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Market, buyer, plan};
+use super::{Workload, buyer, plan};
 use crate::history::HistoryClosed;
 use crate::limits;
 use crate::scenario::{Scenario, Share, Span};
@@ -23,11 +23,11 @@ const FIRST_BUYER: u32 = 1 << 29;
 ///
 /// # Errors
 /// None was issued, or the history can no longer be written.
-pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<u32> {
-    let (scenario, concurrency) = probe_of(scenario);
+pub async fn measure_capacity(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<u32> {
+    let (scenario, concurrency) = probe_scenario(scenario);
     let scenario = Arc::new(scenario);
     let next = Arc::new(AtomicU32::new(FIRST_BUYER));
-    let end = Instant::now() + limits::PACE_LASTS;
+    let end = Instant::now() + limits::CAPACITY_PROBE_LENGTH;
     let mut buyers = JoinSet::new();
     for _ in 0..concurrency {
         let (market, scenario, next) = (Arc::clone(market), Arc::clone(&scenario), Arc::clone(&next));
@@ -41,7 +41,7 @@ pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
             Ok::<(), HistoryClosed>(())
         });
     }
-    sleep(limits::PACE_BEGINS).await;
+    sleep(limits::CAPACITY_PROBE_WARM_UP).await;
     let (from, before) = (Instant::now(), market.gauges.issued.load(Ordering::Relaxed));
     sleep_until(end).await;
     let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
@@ -56,11 +56,11 @@ pub async fn served(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
 /// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers, because
 /// V22 compares its goodput with the probe's. Otherwise buyers never pause, so that the result measures
 /// the cluster and not the scenario's think time.
-fn probe_of(scenario: &Scenario) -> (Scenario, u32) {
+fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     let mut probe = scenario.clone();
     let traffic = &mut probe.traffic;
     if traffic.capacity_share.is_none() {
-        return (probe, limits::PACE_BUYERS);
+        return (probe, limits::SURGE_PROBE_BUYERS);
     }
     for pause in
         [&mut traffic.think_time_max, &mut traffic.notice_delay_max, &mut traffic.repeat_delay_max, &mut traffic.void_delay_max]

@@ -3,7 +3,7 @@
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use crate::client::{Gateway, Way};
+use crate::client::{Gateway, Transport};
 use crate::history::{OrderId, PaymentName, Request};
 use crate::model::order_text;
 use crate::scenario::Scenario;
@@ -27,14 +27,14 @@ pub struct Charge {
     /// Sent again this long after it was acknowledged.
     pub repeat_after_ms: Option<u64>,
     pub first_node: usize,
-    pub way: Way,
+    pub way: Transport,
     /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
 }
 
 /// The buyer, order and amount of a charge.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct ChargeOf {
+pub(super) struct ChargeDetails {
     pub(super) buyer: u32,
     /// Number among the buyer's charges.
     pub(super) nth: u32,
@@ -43,9 +43,9 @@ pub(super) struct ChargeOf {
 }
 
 impl Charge {
-    pub(super) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeOf) -> Self {
+    pub(super) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeDetails) -> Self {
         let (traffic, shares) = (&scenario.traffic, &scenario.traffic.shares);
-        let ChargeOf { buyer, nth, order, amount_idr } = of;
+        let ChargeDetails { buyer, nth, order, amount_idr } = of;
         let gateway = GATEWAYS[rng.random_range(0..GATEWAYS.len())];
         let notice_delay_ms = rng.random_range(0..=traffic.notice_delay_max.ms());
         let concurrent = draw(rng, shares.concurrent_notice);
@@ -55,9 +55,9 @@ impl Charge {
         let webhook = draw(rng, shares.through_webhook).then_some(gateway);
         let is_forged = draw(rng, shares.forged_notice);
         let way = match webhook {
-            Some(gateway) => Way::Webhook(gateway),
-            None if through_stream => Way::Stream,
-            None => Way::Unary { deadline_on_wire: false },
+            Some(gateway) => Transport::Webhook(gateway),
+            None if through_stream => Transport::Stream,
+            None => Transport::Unary { deadline_on_wire: false },
         };
         let forgery = webhook.filter(|_| is_forged).map(|gateway| payment_name(gateway, buyer, nth + FORGED_FROM, order));
         let payment = payment_name(gateway, buyer, nth, order);
@@ -65,8 +65,8 @@ impl Charge {
     }
 
     /// A second charge with the same details.
-    pub(super) fn again(&self, buyer: u32, nth: u32) -> Self {
-        let gateway = if let Way::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
+    pub(super) fn repeated(&self, buyer: u32, nth: u32) -> Self {
+        let gateway = if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
         Self { payment: payment_name(gateway, buyer, nth, self.order), forgery: None, ..self.clone() }
     }
 

@@ -11,23 +11,23 @@ use futures_util::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::client::Way;
+use crate::client::Transport;
 use crate::history::{
     HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record, RefundSeen,
     Request, Text,
 };
 use crate::limits;
 use crate::scenario::Share;
-use crate::traffic::Market;
-use crate::traffic::retry::Wish;
+use crate::traffic::Workload;
+use crate::traffic::retry::RetryableCall;
 use crate::util::hash::Set;
 
 /// One refund in this many is first settled with a wrong amount. After the correct settlement it is
 /// repeated, once identically and once with another reference.
-const ON_PURPOSE_ONE_IN: u32 = 50;
+const CONFLICT_ONE_IN: u32 = 50;
 
 pub struct Clerk {
-    market: Arc<Market>,
+    market: Arc<Workload>,
     seed: u64,
     share: Share,
     /// Payments that were refunded.
@@ -36,7 +36,7 @@ pub struct Clerk {
 
 impl Clerk {
     #[must_use]
-    pub fn new(market: &Arc<Market>, seed: u64, share: Share) -> Self {
+    pub fn new(market: &Arc<Workload>, seed: u64, share: Share) -> Self {
         Self { market: Arc::clone(market), seed, share, books: Mutex::default() }
     }
 
@@ -49,24 +49,24 @@ impl Clerk {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         while !*stop.borrow() {
             ticks.tick().await;
-            self.look_through(&stop).await?;
+            self.settle_all_due(&stop).await?;
         }
         Ok(())
     }
 
     /// Handles every page of refunds due once.
-    async fn look_through(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
+    async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let (mut page_token, mut after): (Text, Option<Place>) = ("".into(), None);
         while !*stop.borrow() {
             let list = Request::ListRefundsDue { page_size: limits::REFUND_PAGE, page_token, after };
             let Some(Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, next_page_token }, .. })) =
-                self.ask(Purpose::Traffic, list).await?
+                self.send(Purpose::Traffic, list).await?
             else {
                 return Ok(());
             };
             after = refunds.last().map(|refund| refund.due);
             futures_util::stream::iter(refunds)
-                .map(|refund| self.pay_back(refund))
+                .map(|refund| self.settle_refund(refund))
                 .buffer_unordered(limits::SETTLEMENTS_IN_FLIGHT_MAX)
                 .fold(Ok(()), |all, one| async move { all.and(one) })
                 .await?;
@@ -78,7 +78,7 @@ impl Clerk {
         Ok(())
     }
 
-    async fn pay_back(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
+    async fn settle_refund(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
         let drawn = self.draw(&refund.payment);
         if drawn % Share::WHOLE >= self.share.ppm() {
             return Ok(());
@@ -90,18 +90,18 @@ impl Clerk {
             amount_idr,
             reference: reference.clone(),
         };
-        let is_on_purpose = drawn.is_multiple_of(ON_PURPOSE_ONE_IN);
+        let is_on_purpose = drawn.is_multiple_of(CONFLICT_ONE_IN);
         if first {
             if is_on_purpose {
-                self.ask(Purpose::Conflict, settle(refund.amount_idr + 1, &reference)).await?;
+                self.send(Purpose::Conflict, settle(refund.amount_idr + 1, &reference)).await?;
             }
             self.pay_out(&refund, &reference)?;
         }
         let purpose = if first { Purpose::Traffic } else { Purpose::Retry };
-        self.ask(purpose, settle(refund.amount_idr, &reference)).await?;
+        self.send(purpose, settle(refund.amount_idr, &reference)).await?;
         if first && is_on_purpose {
-            self.ask(Purpose::Duplicate, settle(refund.amount_idr, &reference)).await?;
-            self.ask(Purpose::Conflict, settle(refund.amount_idr, &format!("{reference}-b").into())).await?;
+            self.send(Purpose::Duplicate, settle(refund.amount_idr, &reference)).await?;
+            self.send(Purpose::Conflict, settle(refund.amount_idr, &format!("{reference}-b").into())).await?;
         }
         Ok(())
     }
@@ -125,11 +125,11 @@ impl Clerk {
         u32::from_le_bytes(first)
     }
 
-    async fn ask(&self, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
+    async fn send(&self, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
         let session = self.market.provider.session();
         let intended_ns = self.market.client.recorder().now_ns();
-        let way = Way::Unary { deadline_on_wire: false };
+        let way = Transport::Unary { deadline_on_wire: false };
         let first_node = usize::try_from(session).unwrap_or_default();
-        self.market.until_known(Wish { session, intended_ns, purpose, request, first_node, way }).await
+        self.market.until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
     }
 }

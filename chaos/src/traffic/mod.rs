@@ -26,7 +26,7 @@ use crate::limits;
 use crate::model::serial_code::SerialCodes;
 use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
-use crate::util::task_group::Crowd;
+use crate::util::task_group::TaskGroup;
 use provider::Provider;
 
 pub use gauges::Gauges;
@@ -35,7 +35,7 @@ pub use gauges::Gauges;
 pub use crate::aliases::traffic::*;
 
 /// The state that buyers and the provider share, including the client.
-pub struct Market {
+pub struct Workload {
     pub(crate) client: Client,
     pub(crate) provider: Provider,
     pub(crate) codes: SerialCodes,
@@ -43,11 +43,11 @@ pub struct Market {
     pub(crate) clients: Clients,
     /// Requests that were abandoned while their outcome was unknown.
     pub(crate) left_unknown: parking_lot::Mutex<Vec<Request>>,
-    buyers: Crowd,
+    buyers: TaskGroup,
     history_closed: AtomicBool,
 }
 
-impl Market {
+impl Workload {
     #[must_use]
     pub fn new(client: Client, scenario: &Scenario, gauges: Arc<Gauges>, codes: SerialCodes) -> Arc<Self> {
         Arc::new(Self {
@@ -57,7 +57,7 @@ impl Market {
             gauges,
             clients: scenario.clients,
             left_unknown: parking_lot::Mutex::default(),
-            buyers: Crowd::new(scenario.clients.buyers_in_flight_max),
+            buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })
     }
@@ -93,7 +93,7 @@ impl Market {
 }
 
 /// Starts the scenario's buyers on schedule, from now. `epoch_ms` is the Unix time of the start.
-pub async fn arrive(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
+pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
     let (buyers, length) = (scenario.buyers(), scenario.traffic_length());
     let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
     let start = Instant::now();
@@ -109,7 +109,7 @@ pub async fn arrive(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
             // Spread evenly between the previous tick and this one.
             let intended = start + looked + (now - looked) * nth / count;
             let intended_ms = epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
-            enter(market, &scenario, seed, arrived + nth, intended, intended_ms);
+            spawn_buyer(market, &scenario, seed, arrived + nth, intended, intended_ms);
         }
         if count > 0 {
             (arrived, looked) = (due, now);
@@ -117,7 +117,7 @@ pub async fn arrive(market: &Arc<Market>, scenario: &Scenario, seed: u64, epoch_
     }
 }
 
-fn enter(market: &Arc<Market>, scenario: &Arc<Scenario>, seed: u64, number: u32, intended: Instant, intended_ms: u64) {
+fn spawn_buyer(market: &Arc<Workload>, scenario: &Arc<Scenario>, seed: u64, number: u32, intended: Instant, intended_ms: u64) {
     let (its_market, scenario) = (Arc::clone(market), Arc::clone(scenario));
     let is_admitted = market.buyers.admit(async move {
         let plan = plan::buyer(&scenario, seed, number, intended_ms);
@@ -135,10 +135,10 @@ pub(crate) mod tests {
     use super::*;
     use crate::client::{GatewaySecrets, NodeAddress};
     use crate::history::{HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock};
-    use crate::host::network::Door;
+    use crate::host::network::Dialer;
 
     /// The history of a test's traffic, to be read once the traffic has been dropped.
-    pub(crate) struct OnFile {
+    pub(crate) struct TestHistory {
         folder: tempfile::TempDir,
         writer: HistoryWriter,
     }
@@ -151,28 +151,28 @@ pub(crate) mod tests {
     }
 
     /// Traffic state for the smoke scenario, with nodes at these local ports.
-    pub(crate) fn a_market(ports: &[u16], change: impl FnOnce(&mut Clients)) -> (Arc<Market>, OnFile) {
+    pub(crate) fn test_workload(ports: &[u16], change: impl FnOnce(&mut Clients)) -> (Arc<Workload>, TestHistory) {
         let folder = tempfile::tempdir().unwrap();
         let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         change(&mut scenario.clients);
         let address = |(port, node): (&u16, u16)| {
             let address = || format!("127.0.0.1:{port}");
-            NodeAddress { node, client: address(), admin: address(), webhook: address(), door: Door::default() }
+            NodeAddress { node, client: address(), admin: address(), webhook: address(), door: Dialer::default() }
         };
         let addresses: Vec<_> = ports.iter().zip(1..).map(address).collect();
         let client = Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
-        let market = Market::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
-        (market, OnFile { folder, writer })
+        let market = Workload::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
+        (market, TestHistory { folder, writer })
     }
 
     /// Nothing listens on this port, and no test is assigned it by chance.
     pub(crate) const UNUSED_PORT: u16 = 1;
 
-    impl OnFile {
+    impl TestHistory {
         /// Takes the last reference, because the history is complete only when all writers are
         /// gone.
-        pub(crate) async fn read(self, market: Arc<Market>) -> Recorded {
+        pub(crate) async fn read(self, market: Arc<Workload>) -> Recorded {
             drop(Arc::into_inner(market).expect("this is the last reference"));
             let Self { folder, writer } = self;
             tokio::task::spawn_blocking(|| writer.finish()).await.unwrap().unwrap();
@@ -193,12 +193,12 @@ pub(crate) mod tests {
     async fn close_cancels_waiting_buyers_and_leaves_requests_unknown() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |_| {});
+        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let scenario = Arc::new(scenario);
         let is_unary = |number: &u32| !plan::buyer(&scenario, 1, *number, 0).through_stream;
         for number in (1..).filter(is_unary).take(3) {
-            enter(&market, &scenario, 1, number, Instant::now(), 0);
+            spawn_buyer(&market, &scenario, 1, number, Instant::now(), 0);
         }
         while market.client.recorder().ops_so_far() < 3 {
             tokio::task::yield_now().await;

@@ -5,7 +5,7 @@
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use super::charge::{Charge, ChargeOf, WRONG_BY_IDR};
+use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use crate::history::{Digest, OrderId, Request, SeriesCode, Text};
 use crate::limits;
 use crate::scenario::arrivals::draw;
@@ -92,7 +92,7 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
 
     let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
     let [first, second, stray] = [(1, order), (2, order), (3, no_order)]
-        .map(|(nth, order)| Charge::draw(scenario, &mut rng, ChargeOf { buyer: number, nth, order, amount_idr }));
+        .map(|(nth, order)| Charge::draw(scenario, &mut rng, ChargeDetails { buyer: number, nth, order, amount_idr }));
 
     let mut payments = vec![first];
     if draw(&mut rng, shares.wrong_amount) {
@@ -135,7 +135,7 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
 fn use_stamps(buyer: Buyer, scenario: &Scenario, rng: &mut ChaCha8Rng) -> Buyer {
     let after_issue = after_issue(scenario, buyer.quantity, rng);
     let voids = matches!(after_issue, AfterIssue::Voids { .. });
-    let again = buyer.payments[0].again(buyer.number, 4);
+    let again = buyer.payments[0].repeated(buyer.number, 4);
     let pays_after_void = (voids && draw(rng, scenario.traffic.shares.pay_after_cancel)).then_some(again);
     let believes_not_done = draw(rng, scenario.traffic.shares.believe_not_done);
     Buyer { after_issue, pays_after_void, believes_not_done, ..buyer }
@@ -213,7 +213,7 @@ mod tests {
 
     use super::super::charge::GATEWAYS;
     use super::*;
-    use crate::client::Way;
+    use crate::client::Transport;
 
     #[test]
     fn buyer_is_determined_by_seed_and_number() {
@@ -256,7 +256,7 @@ mod tests {
         let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, 0)).collect();
         let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);
         for gateway in GATEWAYS {
-            let told = |charge: &Charge| charge.way == Way::Webhook(gateway);
+            let told = |charge: &Charge| charge.way == Transport::Webhook(gateway);
             assert!(any(&|buyer| buyer.payments.iter().any(|charge| told(charge) && charge.forgery.is_some())));
             assert!(any(&|buyer| buyer.payments.iter().any(|charge| told(charge) && charge.concurrent)));
         }

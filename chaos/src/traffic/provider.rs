@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use tokio::sync::{oneshot, watch};
 
-use crate::client::{Answer, Beside, Call};
+use crate::client::{Call, CallResult, ExtraRecord};
 use crate::history::{HistoryClosed, Outcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
-use crate::traffic::Market;
+use crate::traffic::Workload;
 use crate::traffic::charge::Charge;
-use crate::traffic::retry::{Open, Pause, retry_of};
-use crate::util::task_group::Crowd;
+use crate::traffic::retry::{Backoff, PendingRequest, retry_purpose};
+use crate::util::task_group::TaskGroup;
 
 /// Concurrent deliveries. No scenario comes near this limit.
 const DELIVERIES_MAX: u32 = 1 << 20;
@@ -25,23 +25,23 @@ const DELIVERIES_MAX: u32 = 1 << 20;
 const FIRST_SESSION: u32 = 1 << 31;
 
 pub struct Provider {
-    deliveries: Crowd,
+    deliveries: TaskGroup,
     next_session: AtomicU32,
     /// How long each notification is withheld during a provider fault.
     trouble: watch::Sender<Option<Duration>>,
 }
 
 /// A provider fault. Dropping it ends the fault, and releases all withheld notifications at once.
-pub struct Trouble<'a>(&'a Provider);
+pub struct ProviderFault<'a>(&'a Provider);
 
-impl Trouble<'_> {
+impl ProviderFault<'_> {
     #[must_use]
     pub fn keeps_one_back(&self) -> bool {
         self.0.trouble.receiver_count() > 0
     }
 }
 
-impl Drop for Trouble<'_> {
+impl Drop for ProviderFault<'_> {
     fn drop(&mut self) {
         self.0.trouble.send_replace(None);
     }
@@ -50,7 +50,7 @@ impl Drop for Trouble<'_> {
 impl Default for Provider {
     fn default() -> Self {
         Self {
-            deliveries: Crowd::new(DELIVERIES_MAX),
+            deliveries: TaskGroup::new(DELIVERIES_MAX),
             next_session: AtomicU32::new(FIRST_SESSION),
             trouble: watch::Sender::new(None),
         }
@@ -60,7 +60,7 @@ impl Default for Provider {
 impl Provider {
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
     /// its final response.
-    pub fn charge(&self, market: &Arc<Market>, charge: Charge) -> oneshot::Receiver<Outcome> {
+    pub fn charge(&self, market: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
         let charged_ns = market.client.recorder().now_ns();
         let recorded = market.client.recorder().record(event(charged_ns, &charge, ProviderStep::ChargeAccepted));
@@ -87,13 +87,13 @@ impl Provider {
     /// Starts a fault in which the provider still takes money, but withholds each notification for
     /// `delay`.
     #[must_use]
-    pub fn trouble(&self, delay: Duration) -> Trouble<'_> {
+    pub fn trouble(&self, delay: Duration) -> ProviderFault<'_> {
         self.trouble.send_replace(Some(delay));
-        Trouble(self)
+        ProviderFault(self)
     }
 
     /// Waits while a fault withholds notifications. Returns false at once if there is no fault.
-    async fn kept_back(&self) -> bool {
+    async fn wait_while_withheld(&self) -> bool {
         let Some(delay) = *self.trouble.borrow() else { return false };
         drop(tokio::time::timeout(delay, self.trouble.subscribe().wait_for(Option::is_none)).await);
         true
@@ -126,7 +126,7 @@ struct Delivery {
     charge: Arc<Charge>,
     /// Notifications sent so far, including repeats.
     sent: Arc<AtomicU32>,
-    market: Arc<Market>,
+    market: Arc<Workload>,
 }
 
 impl Delivery {
@@ -155,7 +155,7 @@ impl Delivery {
     async fn wait_until_due(&self, from_ns: u64, delay_ms: u64) -> u64 {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         // A provider fault does not count as latency of the cluster.
-        if self.market.provider.kept_back().await {
+        if self.market.provider.wait_while_withheld().await {
             self.market.client.recorder().now_ns()
         } else {
             from_ns + delay_ms * 1_000_000
@@ -174,8 +174,8 @@ impl Delivery {
         let nodes: Vec<u16> = self.market.client.node_ids().collect();
         let session = self.market.provider.session();
         let recorder = self.market.client.recorder();
-        let mut pause = Pause::new(&self.market.clients, nodes.len(), session);
-        let mut open = Open::new(&self.market, notice.clone());
+        let mut pause = Backoff::new(&self.market.clients, nodes.len(), session);
+        let mut open = PendingRequest::new(&self.market, notice.clone());
         let mut purpose = purpose;
         for attempt in self.charge.first_node + repetition.. {
             let is_ours = purpose != Purpose::Forged;
@@ -189,20 +189,20 @@ impl Delivery {
                 way: self.charge.way,
             };
             let charge = Arc::clone(&self.charge);
-            let note: Beside = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
+            let note: ExtraRecord = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
             let answer = open.send(call, is_ours.then_some(note)).await?;
             let backoff = pause.after(&answer);
-            if let Answer::Sent(op, outcome) = answer {
+            if let CallResult::Sent(op, outcome) = answer {
                 let accepted = matches!(outcome, Outcome::Written(_));
                 if is_ours {
                     let answered = ProviderStep::NoticeAnswered { nth, op, accepted };
                     recorder.record(event(recorder.now_ns(), &self.charge, answered))?;
                 }
                 if accepted || matches!(outcome, Outcome::Refused { .. }) {
-                    open.is_known();
+                    open.mark_known();
                     return Ok(outcome);
                 }
-                purpose = retry_of(purpose);
+                purpose = retry_purpose(purpose);
             }
             tokio::time::sleep(backoff).await;
         }
@@ -214,14 +214,15 @@ impl Delivery {
 mod tests {
     use super::*;
     use crate::history::PaymentName;
-    use crate::traffic::tests::{Recorded, a_market};
+    use crate::traffic::tests::{Recorded, test_workload};
 
     #[tokio::test]
     async fn notification_latency_counts_from_planned_delay() {
         // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = crate::scenario::Span::from_millis(5);
-        let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |clients| clients.attempt_deadline = attempt);
+        let (market, recorded) =
+            test_workload(&[silent.local_addr().unwrap().port()], |clients| clients.attempt_deadline = attempt);
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
         let charge = Charge {
             payment,
@@ -231,7 +232,7 @@ mod tests {
             concurrent: false,
             repeat_after_ms: None,
             first_node: 0,
-            way: crate::client::Way::Unary { deadline_on_wire: false },
+            way: crate::client::Transport::Unary { deadline_on_wire: false },
             forgery: None,
         };
         drop(market.provider.charge(&market, charge));
@@ -249,13 +250,13 @@ mod tests {
     #[tokio::test]
     async fn notification_is_withheld_for_delay_or_until_fault_ends() {
         let provider = Provider::default();
-        assert!(!provider.kept_back().await);
-        let (down, mut notice) = (provider.trouble(Duration::MAX), Box::pin(provider.kept_back()));
+        assert!(!provider.wait_while_withheld().await);
+        let (down, mut notice) = (provider.trouble(Duration::MAX), Box::pin(provider.wait_while_withheld()));
         assert!(!down.keeps_one_back());
         assert!(futures_util::FutureExt::now_or_never(&mut notice).is_none() && down.keeps_one_back());
         drop(down);
         assert!(notice.await);
         let _slow = provider.trouble(Duration::from_millis(1));
-        assert!(provider.kept_back().await);
+        assert!(provider.wait_while_withheld().await);
     }
 }

@@ -3,18 +3,18 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::Market;
-use crate::client::{Answer, Beside, Call, Way};
+use super::Workload;
+use crate::client::{Call, CallResult, ExtraRecord, Transport};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
 use crate::scenario::Clients;
 
 /// A needless backoff of this length would use much of the recovery time that V14 allows.
-const LONG_PAUSE: Duration = Duration::from_millis(500);
+const LONG_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A request, and how to send it.
 #[derive(Debug, Clone)]
-pub struct Wish {
+pub struct RetryableCall {
     pub session: u32,
     /// Latency counts from here, over all attempts.
     pub intended_ns: u64,
@@ -22,16 +22,16 @@ pub struct Wish {
     pub request: Request,
     /// Index among the nodes; a retry goes to the next.
     pub first_node: usize,
-    pub way: Way,
+    pub way: Transport,
 }
 
-impl Market {
+impl Workload {
     /// Retries until the outcome is known. Returns `None` if the buyer gives up first.
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
-        self.until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_known).await
+    pub async fn until_known(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
+        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_known).await
     }
 
     /// Like [`Self::until_known`], but every attempt goes to the first node, so that no other can
@@ -40,30 +40,32 @@ impl Market {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known_there(&self, wish: Wish, within: Duration) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_known_there(&self, wish: RetryableCall, within: Duration) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[wish.first_node % nodes.len()];
-        tokio::time::timeout(within, self.until(wish, vec![first], limits::ATTEMPTS_MAX, is_known)).await.unwrap_or(Ok(None))
+        tokio::time::timeout(within, self.retry_until(wish, vec![first], limits::ATTEMPTS_MAX, is_known))
+            .await
+            .unwrap_or(Ok(None))
     }
 
     /// Like [`Self::until_known`], but *not done* is final too.
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_told(&self, wish: Wish) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_told(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
         let is_told = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
-        self.until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_told).await
+        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_told).await
     }
 
-    async fn until(
+    async fn retry_until(
         &self,
-        wish: Wish,
+        wish: RetryableCall,
         nodes: Vec<u16>,
         attempts_max: u32,
         is_last: fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut pause = Pause::new(&self.clients, nodes.len(), wish.session);
-        let mut open = Open::new(self, wish.request.clone());
+        let mut pause = Backoff::new(&self.clients, nodes.len(), wish.session);
+        let mut open = PendingRequest::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
         for attempt in 0..attempts_max as usize {
             let call = Call {
@@ -78,15 +80,15 @@ impl Market {
             let answer = open.send(call, None).await?;
             let backoff = pause.after(&answer);
             match answer {
-                Answer::Sent(_, outcome) if is_last(&outcome) => {
+                CallResult::Sent(_, outcome) if is_last(&outcome) => {
                     // *Not done* says nothing about an earlier attempt that got no response.
                     if !matches!(outcome, Outcome::NotDone { .. }) {
-                        open.is_known();
+                        open.mark_known();
                     }
                     return Ok(Some(outcome));
                 }
-                Answer::Sent(..) => purpose = retry_of(purpose),
-                Answer::NotSent => {}
+                CallResult::Sent(..) => purpose = retry_purpose(purpose),
+                CallResult::NotSent => {}
             }
             tokio::time::sleep(backoff).await;
         }
@@ -99,30 +101,30 @@ const fn is_known(outcome: &Outcome) -> bool {
 }
 
 /// An ordinary request becomes a retry. Deliberate duplicates and conflicts keep their purpose.
-pub(crate) fn retry_of(purpose: Purpose) -> Purpose {
+pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
     if purpose == Purpose::Traffic { Purpose::Retry } else { purpose }
 }
 
 /// A request between its first attempt and its outcome. If it is dropped while its effect is
 /// unknown, because its sender gave up or was cancelled, it is queued for a look-up after the heal.
-pub(crate) struct Open<'a> {
-    market: &'a Market,
+pub(crate) struct PendingRequest<'a> {
+    market: &'a Workload,
     request: Option<Request>,
     in_flight: bool,
     is_unknown: bool,
 }
 
-impl<'a> Open<'a> {
-    pub(crate) fn new(market: &'a Market, request: Request) -> Self {
+impl<'a> PendingRequest<'a> {
+    pub(crate) fn new(market: &'a Workload, request: Request) -> Self {
         Self { market, request: Some(request), in_flight: false, is_unknown: false }
     }
 
     /// Sends one attempt, and records whether its outcome is unknown.
-    pub(crate) async fn send(&mut self, call: Call, beside: Option<Beside>) -> Result<Answer, HistoryClosed> {
+    pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
         self.in_flight = true;
         let answer = self.market.client.send(call, beside).await;
         self.in_flight = false;
-        if matches!(answer, Ok(Answer::Sent(_, Outcome::Unknown { .. }))) {
+        if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
             if !self.is_unknown {
                 self.is_unknown = true;
@@ -133,12 +135,12 @@ impl<'a> Open<'a> {
     }
 
     /// Records that a response has settled the request, including its attempts without a response.
-    pub(crate) fn is_known(&mut self) {
+    pub(crate) fn mark_known(&mut self) {
         self.request = None;
     }
 }
 
-impl Drop for Open<'_> {
+impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
         if self.is_unknown {
             self.market.gauges.unknown_now.fetch_sub(1, Ordering::Relaxed);
@@ -152,7 +154,7 @@ impl Drop for Open<'_> {
 
 /// Exponential backoff with jitter for each session, so that the clients of one outage do not all
 /// return at once.
-pub(crate) struct Pause {
+pub(crate) struct Backoff {
     next: Duration,
     max: Duration,
     /// Percentage of the nominal backoff.
@@ -160,25 +162,25 @@ pub(crate) struct Pause {
     /// The number of node failures that the cluster tolerates.
     minority: usize,
     /// Nodes skipped since the last backoff.
-    passed: usize,
+    skipped: usize,
 }
 
-impl Pause {
+impl Backoff {
     pub(crate) fn new(clients: &Clients, nodes: usize, session: u32) -> Self {
         // Fibonacci hashing spreads neighbouring sessions over 75 to 125 percent.
         let jitter = 75 + session.wrapping_mul(2_654_435_769) % 51;
         let (next, max) = (clients.retry_pause.get(), clients.retry_pause_max.get());
-        Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, passed: 0 }
+        Self { next, max, jitter, minority: nodes.saturating_sub(1) / 2, skipped: 0 }
     }
 
     /// The delay before calling the next node. A node that is down or partitioned says nothing
     /// about the others, so a minority of such nodes causes no long backoff.
-    pub(crate) fn after(&mut self, answer: &Answer) -> Duration {
-        if answer.found_node_away() && self.next >= LONG_PAUSE && self.passed < self.minority {
-            self.passed += 1;
+    pub(crate) fn after(&mut self, answer: &CallResult) -> Duration {
+        if answer.found_node_away() && self.next >= LONG_BACKOFF && self.skipped < self.minority {
+            self.skipped += 1;
             return Duration::ZERO;
         }
-        self.passed = 0;
+        self.skipped = 0;
         let pause = self.next * self.jitter / 100;
         self.next = (self.next * 2).min(self.max);
         pause
@@ -190,17 +192,17 @@ mod tests {
     use super::*;
     use crate::history::OpId;
     use crate::scenario::Span;
-    use crate::traffic::tests::{Recorded, UNUSED_PORT, a_market};
+    use crate::traffic::tests::{Recorded, UNUSED_PORT, test_workload};
 
     /// Backoffs in milliseconds, for a session with a jitter of 75 percent.
-    fn pauses(nodes: usize, answer: &Answer) -> [u128; 8] {
+    fn pauses(nodes: usize, answer: &CallResult) -> [u128; 8] {
         let (retry_pause, retry_pause_max) = (Span::from_millis(200), Span::from_millis(2_000));
-        let mut pause = Pause::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
+        let mut pause = Backoff::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
         std::array::from_fn(|_| pause.after(answer).as_millis())
     }
 
-    fn not_done(reason: &str) -> Answer {
-        Answer::Sent(OpId(1), Outcome::NotDone { reason: reason.into() })
+    fn not_done(reason: &str) -> CallResult {
+        CallResult::Sent(OpId(1), Outcome::NotDone { reason: reason.into() })
     }
 
     #[test]
@@ -212,7 +214,7 @@ mod tests {
     /// while the majority serves.
     #[test]
     fn unavailable_minority_causes_no_long_backoff() {
-        for down in [not_done("CONNECTION_REFUSED"), not_done("NO_LEADER"), Answer::NotSent] {
+        for down in [not_done("CONNECTION_REFUSED"), not_done("NO_LEADER"), CallResult::NotSent] {
             assert_eq!(pauses(3, &down), [150, 300, 0, 600, 0, 1_200, 0, 1_500]);
             assert_eq!(pauses(5, &down), [150, 300, 0, 0, 600, 0, 0, 1_200]);
         }
@@ -221,8 +223,8 @@ mod tests {
     #[tokio::test]
     async fn every_attempt_counts_from_intended_time() {
         // Nothing listens there, so each attempt is known not to have been sent.
-        let (market, recorded) = a_market(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
-        let wish = a_wish(123);
+        let (market, recorded) = test_workload(&[UNUSED_PORT], |clients| clients.attempts_max = 4);
+        let wish = cancel_call(123);
         assert_eq!(market.until_known(wish).await, Ok(None));
         let Recorded { invokes: calls, .. } = recorded.read(market).await;
         assert_eq!(calls.iter().map(|call| call.intended_ns).collect::<Vec<_>>(), [123; 4]);
@@ -231,8 +233,9 @@ mod tests {
 
     #[tokio::test]
     async fn pinned_request_stays_on_one_node_and_outlasts_buyer_attempts() {
-        let (market, recorded) = a_market(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
-        let mut sending = Box::pin(market.until_known_there(Wish { first_node: 4, ..a_wish(1) }, Duration::from_secs(60)));
+        let (market, recorded) = test_workload(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
+        let mut sending =
+            Box::pin(market.until_known_there(RetryableCall { first_node: 4, ..cancel_call(1) }, Duration::from_secs(60)));
         while market.client.recorder().ops_so_far() < 3 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
@@ -243,8 +246,8 @@ mod tests {
 
     #[tokio::test]
     async fn not_done_is_final_for_until_told() {
-        let (market, recorded) = a_market(&[UNUSED_PORT], |_| {});
-        assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
+        assert!(matches!(market.until_told(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert!(market.left_unknown.lock().is_empty());
         assert_eq!(recorded.read(market).await.invokes.len(), 1);
     }
@@ -255,8 +258,8 @@ mod tests {
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
-        let (market, _history) = a_market(&ports, |clients| clients.attempt_deadline = attempt);
-        assert!(matches!(market.until_told(a_wish(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        let (market, _history) = test_workload(&ports, |clients| clients.attempt_deadline = attempt);
+        assert!(matches!(market.until_told(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
         assert_eq!(market.left_unknown.lock().len(), 1);
     }
 
@@ -264,8 +267,8 @@ mod tests {
     async fn cancelled_request_is_unknown_and_queued_for_lookup() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) = a_market(&[silent.local_addr().unwrap().port()], |_| {});
-        let mut sending = Box::pin(market.until_known(a_wish(1)));
+        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let mut sending = Box::pin(market.until_known(cancel_call(1)));
         while market.client.recorder().ops_so_far() == 0 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
@@ -278,9 +281,9 @@ mod tests {
         assert!(matches!(outcomes[..], [Outcome::Unknown { .. }]), "{outcomes:?}");
     }
 
-    fn a_wish(intended_ns: u64) -> Wish {
+    fn cancel_call(intended_ns: u64) -> RetryableCall {
         let request = Request::CancelOrder { order: [1; 16] };
-        let way = Way::Unary { deadline_on_wire: false };
-        Wish { session: 1, intended_ns, purpose: Purpose::Traffic, request, first_node: 0, way }
+        let way = Transport::Unary { deadline_on_wire: false };
+        RetryableCall { session: 1, intended_ns, purpose: Purpose::Traffic, request, first_node: 0, way }
     }
 }

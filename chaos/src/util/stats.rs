@@ -65,7 +65,7 @@ pub fn duration(ms: f64) -> String {
 
 /// Formats a time since the start of the run: `12.345 s`.
 #[must_use]
-pub fn moment(ms: f64) -> String {
+pub fn timestamp(ms: f64) -> String {
     format!("{:.3} s", ms / 1_000.0)
 }
 
@@ -135,7 +135,7 @@ mod tests {
     fn numbers_and_times_are_formatted_for_display() {
         assert_eq!([0, 999, 1_000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
         assert_eq!([0.04, 4.24, 850.4, 2_345.0, 74_000.0].map(duration), ["0 ms", "4.2 ms", "850 ms", "2.35 s", "74 s"]);
-        assert_eq!(moment(12_345.0), "12.345 s");
+        assert_eq!(timestamp(12_345.0), "12.345 s");
         assert_eq!([0, 1_700_000_000_123].map(wall_time), ["-", "2023-11-14T22:13:20.123Z"]);
         assert_eq!(wall_time(u64::MAX), "18446744073709551615 ms after 1970");
     }

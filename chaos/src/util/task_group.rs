@@ -5,23 +5,23 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
-pub struct Crowd {
-    places: Arc<Semaphore>,
-    places_max: u32,
-    sent_away: watch::Sender<()>,
+pub struct TaskGroup {
+    permits: Arc<Semaphore>,
+    capacity: u32,
+    cancelled: watch::Sender<()>,
 }
 
-impl Crowd {
+impl TaskGroup {
     #[must_use]
     pub fn new(places_max: u32) -> Self {
         let places = usize::try_from(places_max).expect("a u32 fits in a usize");
-        Self { places: Arc::new(Semaphore::new(places)), places_max, sent_away: watch::Sender::new(()) }
+        Self { permits: Arc::new(Semaphore::new(places)), capacity: places_max, cancelled: watch::Sender::new(()) }
     }
 
     /// Spawns `task`. If the group is full, drops it and returns false.
     pub fn admit(&self, task: impl Future<Output = ()> + Send + 'static) -> bool {
         let Some(place) = self.enter() else { return false };
-        let mut sent_away = self.sent_away.subscribe();
+        let mut sent_away = self.cancelled.subscribe();
         // Without the box, the spawned future would hold the task twice, and spawning copies it
         // several times.
         let task = Box::pin(task);
@@ -39,17 +39,17 @@ impl Crowd {
     /// Takes a permit for work that is not a spawned task.
     #[must_use]
     pub fn enter(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.places).try_acquire_owned().ok()
+        Arc::clone(&self.permits).try_acquire_owned().ok()
     }
 
     /// Waits until every permit is free.
     pub async fn wait_empty(&self) {
-        let _all = self.places.acquire_many(self.places_max).await;
+        let _all = self.permits.acquire_many(self.capacity).await;
     }
 
     /// Cancels every task at its current await point, and waits until all have ended.
     pub async fn send_away(&self) {
-        self.sent_away.send_replace(());
+        self.cancelled.send_replace(());
         self.wait_empty().await;
     }
 }
@@ -60,9 +60,9 @@ mod tests {
 
     use super::*;
 
-    struct NotesItsEnd(Arc<AtomicBool>);
+    struct DropFlag(Arc<AtomicBool>);
 
-    impl Drop for NotesItsEnd {
+    impl Drop for DropFlag {
         fn drop(&mut self) {
             self.0.store(true, Ordering::SeqCst);
         }
@@ -70,9 +70,9 @@ mod tests {
 
     #[tokio::test]
     async fn cancellation_ends_a_pending_task() {
-        let crowd = Crowd::new(2);
+        let crowd = TaskGroup::new(2);
         let has_ended = Arc::new(AtomicBool::new(false));
-        let note = NotesItsEnd(Arc::clone(&has_ended));
+        let note = DropFlag(Arc::clone(&has_ended));
         assert!(crowd.admit(async move {
             std::future::pending::<()>().await;
             drop(note);
@@ -84,7 +84,7 @@ mod tests {
 
     #[tokio::test]
     async fn full_group_rejects_tasks() {
-        let crowd = Crowd::new(1);
+        let crowd = TaskGroup::new(1);
         let place = crowd.enter();
         assert!(place.is_some() && !crowd.admit(async {}));
         drop(place);

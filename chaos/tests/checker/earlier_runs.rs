@@ -15,14 +15,14 @@ fn tool(arguments: &[&str]) -> Output {
 }
 
 /// Runs the tool, asserts that it exits with 0, and returns its output.
-fn said(arguments: &[&str]) -> String {
+fn stdout_of(arguments: &[&str]) -> String {
     let output = tool(arguments);
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn data(arguments: &[&str]) -> Value {
-    serde_json::from_str(&said(&[arguments, &["--output", "json"]].concat())).unwrap()
+fn json_of(arguments: &[&str]) -> Value {
+    serde_json::from_str(&stdout_of(&[arguments, &["--output", "json"]].concat())).unwrap()
 }
 
 fn write(run: &Run, root: &Path) -> RunFolder {
@@ -42,7 +42,7 @@ fn show_prints_the_results() {
     run.facts.exit = Some(0);
     run.facts.command = "stampede-chaos run synthetic --seed 7".into();
     let folder = write(&run, &drills.path().join("one"));
-    let text = said(&["show", path(&folder)]);
+    let text = stdout_of(&["show", path(&folder)]);
     for line in [
         "scenario  synthetic, seed 7",
         "started   2023-11-14T22:13:20.000Z",
@@ -54,7 +54,7 @@ fn show_prints_the_results() {
         assert!(text.lines().any(|said| said == line), "{line}\n{text}");
     }
     assert_eq!(text.lines().filter(|line| line.contains("kill-leader") && line.contains("  yes  ")).count(), 2, "{text}");
-    let json = data(&["show", path(&folder)]);
+    let json = json_of(&["show", path(&folder)]);
     assert_eq!((&json["verdict"]["verdict"], &json["exit"]), (&"held".into(), &0.into()));
     assert_eq!(json["fault_kinds"][0]["landed"], 2);
     assert!(json["verdict"]["fault_times"][0]["writes_after_ms"].as_f64().unwrap() >= 300.0, "{json:#}");
@@ -88,7 +88,7 @@ fn show_reports_an_unchecked_run() {
     let mut run = clean(7, 600, 12);
     run.facts.exit = Some(4);
     let folder = run.write(&drills.path().join("guarded"));
-    let text = said(&["show", path(&folder)]);
+    let text = stdout_of(&["show", path(&folder)]);
     assert!(text.contains("verdict   not judged\nexit      4 (stopped by a guard, cleaned up)\n"), "{text}");
     assert!(text.contains(&format!("stampede-chaos recheck {}", path(&folder))), "{text}");
 }
@@ -118,10 +118,22 @@ fn list_is_newest_first_and_skips_corrupt_runs() {
     assert_eq!(complaints.lines().count(), 2, "{complaints}");
     assert!(complaints.contains("no-facts/run.json") && complaints.contains("no-verdict/verdict.json"), "{complaints}");
 
-    let json = data(&list);
+    let json = json_of(&list);
     let started: Vec<&Value> = json.as_array().unwrap().iter().map(|run| &run["started_at_ms"]).collect();
     assert_eq!(started, [3_000, 2_000, 1_000]);
     assert_eq!(json[0]["verdict"], "held");
+}
+
+#[test]
+fn diff_ignores_reworded_titles() {
+    let drills = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| write(&clean(7, 600, 12), &drills.path().join(name)));
+    let mut verdict: Value = serde_json::from_slice(&fs::read(new.verdict()).unwrap()).unwrap();
+    verdict["invariants"][0]["name"] = "an earlier title".into();
+    verdict["failures_2024"][0]["what"] = "an earlier description".into();
+    fs::write(old.verdict(), verdict.to_string()).unwrap();
+
+    assert_eq!(json_of(&["diff", path(&old), path(&new)])["differences"], serde_json::json!([]));
 }
 
 #[test]
@@ -147,7 +159,7 @@ fn diff_reports_differences_and_ratios() {
     }
     let other = write(&other, &drills.path().join("other"));
 
-    let json = data(&["diff", path(&one), path(&other)]);
+    let json = json_of(&["diff", path(&one), path(&other)]);
     let difference = |what: &str| {
         let all = json["differences"].as_array().unwrap();
         all.iter().find(|one| one["what"].as_str().unwrap().starts_with(what)).cloned().unwrap_or_default()
@@ -158,9 +170,9 @@ fn diff_reports_differences_and_ratios() {
     let ratio = difference("latency p50")["ratio"].as_f64().unwrap();
     assert!((1.5..2.5).contains(&ratio), "{ratio}");
     assert_eq!(difference("seed"), Value::Null, "the same");
-    assert!(said(&["diff", path(&one), path(&other)]).contains(&format!("×{ratio}")));
+    assert!(stdout_of(&["diff", path(&one), path(&other)]).contains(&format!("×{ratio}")));
 
-    let same = said(&["diff", path(&one), path(&one)]);
+    let same = stdout_of(&["diff", path(&one), path(&one)]);
     assert!(same.contains("nothing differs"), "{same}");
 }
 

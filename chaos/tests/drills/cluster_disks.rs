@@ -14,7 +14,7 @@ use nix::fcntl::{FallocateFlags, fallocate};
 use stampede_chaos::cluster::{Cluster, Node};
 use stampede_chaos::history::HistoryWriter;
 use stampede_chaos::host::disk::Disk;
-use stampede_chaos::host::undo::{Confirmed, heal, scan};
+use stampede_chaos::host::undo::{ConfirmedCommands, heal, scan};
 use stampede_chaos::scenario::Scenario;
 use tokio::io::AsyncReadExt;
 
@@ -102,7 +102,7 @@ async fn foreign_mount_namespace_blocks_revival_only_if_it_uses_the_disk() {
 fn append_until_it_fails(path: &Path, durable: &AtomicU64) {
     let file = File::create(path).unwrap();
     // Preallocate as a database does for its log. The file size still grows with each record.
-    fallocate(&file, FallocateFlags::FALLOC_FL_KEEP_SIZE, 0, RECORDS_ROOM).unwrap();
+    fallocate(&file, FallocateFlags::FALLOC_FL_KEEP_SIZE, 0, PREALLOCATED_BYTES).unwrap();
     for nth in 1_u64.. {
         if file.write_all_at(&record(nth), (nth - 1) * RECORD_BYTES).and_then(|()| file.sync_data()).is_err() {
             return;
@@ -112,7 +112,7 @@ fn append_until_it_fails(path: &Path, durable: &AtomicU64) {
 }
 
 const RECORD_BYTES: u64 = 512;
-const RECORDS_ROOM: i64 = 4 << 20;
+const PREALLOCATED_BYTES: i64 = 4 << 20;
 
 fn record(nth: u64) -> Vec<u8> {
     nth.to_le_bytes().repeat(RECORD_BYTES as usize / 8)
@@ -168,7 +168,7 @@ async fn busy_disk_does_not_block_unmounting_the_others() {
     drop(open_file);
     assert_eq!(mounted, [true, false, false]);
     assert_eq!(
-        heal(&run, Duration::ZERO, &Confirmed::default()).unwrap().left,
+        heal(&run, Duration::ZERO, &ConfirmedCommands::default()).unwrap().left,
         Vec::<String>::new(),
         "heal unmounts the disk once the file is closed"
     );

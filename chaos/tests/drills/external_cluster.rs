@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos::history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
-use stampede_chaos::host::undo::{Undo, left};
+use stampede_chaos::host::undo::{Undo, pending};
 
 use crate::support::proxy::Relays;
 use crate::support::{Killed, TOOL, node_program, shared, until, verdict, watchdog_of};
@@ -100,13 +100,13 @@ esac
 "#;
 
 /// Three nodes that the test starts itself, and kills at its end.
-struct Found {
+struct ExternalCluster {
     root: PathBuf,
     _relays: Relays,
     _folder: tempfile::TempDir,
 }
 
-impl Found {
+impl ExternalCluster {
     fn start() -> Self {
         let node = node_program();
         let folder = tempfile::tempdir().unwrap();
@@ -200,7 +200,7 @@ impl Found {
     }
 }
 
-impl Drop for Found {
+impl Drop for ExternalCluster {
     fn drop(&mut self) {
         for node in 1..=3 {
             if let Ok(pid) = std::fs::read_to_string(self.root.join(format!("node-{node}.pid")))
@@ -230,7 +230,7 @@ fn text(output: &Output) -> String {
 #[test]
 fn external_cluster_is_drilled_and_keeps_running() {
     let _machine = shared();
-    let found = Found::start();
+    let found = ExternalCluster::start();
     let output = found.run(["6s", "2s"], "run").output().unwrap();
     let run = found.root.join("run");
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
@@ -239,7 +239,7 @@ fn external_cluster_is_drilled_and_keeps_running() {
     let verdict: serde_json::Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "pause-leader": 1}));
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
-    assert!(left(&run).unwrap().is_empty(), "all was taken back");
+    assert!(pending(&run).unwrap().is_empty(), "all was taken back");
     let facts = RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap();
     assert!(facts.versions["stampede"].starts_with(char::is_numeric), "as the nodes say: {:?}", facts.versions);
     let steps =
@@ -266,7 +266,7 @@ fn external_cluster_is_drilled_and_keeps_running() {
 #[test]
 fn commands_isolate_the_leader_and_heal_every_link() {
     let _machine = shared();
-    let found = Found::start();
+    let found = ExternalCluster::start();
     // The partition is required, so the run passes only if it took effect.
     let scenario = SHORT.replace("FAULTS", "7s").replace("PAUSE", "3s").replace("pause-leader", "isolate-leader");
     let output = found.run_scenario(&scenario, "run").output().unwrap();
@@ -275,7 +275,7 @@ fn commands_isolate_the_leader_and_heal_every_link() {
     let links = std::fs::read_to_string(found.root.join("cut.log")).unwrap();
     assert_eq!(links.lines().count(), 4, "to and from both followers: {links}");
     assert!(links.lines().all(|link| !found.root.join(format!("cut-{link}")).exists()), "{links}");
-    assert!(found.runs() && left(&run).unwrap().is_empty());
+    assert!(found.runs() && pending(&run).unwrap().is_empty());
 }
 
 /// Kills the tool with its watchdog, and then the tool alone.
@@ -283,10 +283,10 @@ fn commands_isolate_the_leader_and_heal_every_link() {
 fn watchdog_or_heal_resumes_a_paused_external_node() {
     let _machine = shared();
     for has_watchdog in [false, true] {
-        let found = Found::start();
+        let found = ExternalCluster::start();
         let run = found.root.join("run");
         let mut tool = Killed::spawn(found.run(["40s", "30s"], "run").stdout(Stdio::null()).stderr(Stdio::null()));
-        let is_paused = || left(&run).is_ok_and(|left| left.iter().any(|undo| matches!(undo, Undo::Recall(_))));
+        let is_paused = || pending(&run).is_ok_and(|left| left.iter().any(|undo| matches!(undo, Undo::Recall(_))));
         until("a node is paused", || {
             assert!(tool.try_wait().unwrap().is_none(), "it ended before its pause");
             found.paused() == 1 && is_paused()
@@ -306,7 +306,7 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
             assert!(text(&healed).contains("the pause of node"), "{}", text(&healed));
         }
         until("the watchdog is done", || watchdog_of(&run).is_none());
-        assert!(found.runs() && left(&run).unwrap().is_empty());
+        assert!(found.runs() && pending(&run).unwrap().is_empty());
         let nothing = found.heal(&[]);
         assert_eq!(nothing.status.code(), Some(0), "it is not taken back twice: {}", text(&nothing));
     }

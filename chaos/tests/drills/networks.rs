@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use stampede_chaos::host::network::{Door, Hit, Impairment, Network, Passage, host};
-use stampede_chaos::host::undo::{Journal, left, scan};
+use stampede_chaos::host::network::{Dialer, Impairment, LinkEffect, LinkState, Network, host};
+use stampede_chaos::host::undo::{Journal, pending, scan};
 use stampede_chaos::scenario::{BackEnd, Share};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -50,13 +50,13 @@ fn udp(network: &Network, node: u16) -> UdpSocket {
     UdpSocket::from_std(socket).unwrap()
 }
 
-async fn hears(socket: &UdpSocket, what: &[u8]) {
+async fn assert_receives(socket: &UdpSocket, what: &[u8]) {
     let mut heard = [0; 64];
     let length = timeout(HANG_TIMEOUT, socket.recv(&mut heard)).await.unwrap().unwrap();
     assert_eq!(std::str::from_utf8(&heard[..length]), std::str::from_utf8(what));
 }
 
-async fn until_hit(network: &Network, direction: (u16, u16), hit: Hit) {
+async fn until_hit(network: &Network, direction: (u16, u16), hit: LinkEffect) {
     let is_hit = async {
         while !network.has_hit(direction, hit).unwrap() {
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -76,11 +76,11 @@ async fn tcp(network: &Network) -> (TcpStream, TcpStream) {
     (dialled, listener.accept().await.unwrap().0)
 }
 
-fn impaired(loss: &str, corrupt: &str) -> Passage {
+fn impaired(loss: &str, corrupt: &str) -> LinkState {
     let share = |text: &str| Share::try_from(text.to_owned()).unwrap();
     let (some, delay) = (share("10%"), Duration::from_millis(1));
     let (loss, corrupt) = (share(loss), share(corrupt));
-    Passage::Impaired(Impairment { delay, loss, corrupt, reorder: some, duplicate: some, ..Default::default() })
+    LinkState::Impaired(Impairment { delay, loss, corrupt, reorder: some, duplicate: some, ..Default::default() })
 }
 
 /// Test data in which no two parts are equal.
@@ -88,7 +88,7 @@ fn text(bytes: usize) -> Vec<u8> {
     (0_u32..).flat_map(u32::to_be_bytes).take(bytes).collect()
 }
 
-async fn send_over_bad_links(passage: Passage, hit: Hit) {
+async fn send_over_bad_links(passage: LinkState, hit: LinkEffect) {
     let (_run, network) = make(BackEnd::Switch);
     let (mut dialled, mut accepted) = tcp(&network).await;
     network.set([(1, 2), (2, 1)], passage).unwrap();
@@ -102,11 +102,11 @@ async fn send_over_bad_links(passage: Passage, hit: Hit) {
     let (_dialled, read) = timeout(HANG_TIMEOUT, both).await.unwrap();
     read.unwrap();
     assert!(arrived == sent, "what arrived is not what was sent");
-    for hit in [hit, Hit::Late, Hit::Reordered, Hit::Duplicated] {
+    for hit in [hit, LinkEffect::Late, LinkEffect::Reordered, LinkEffect::Duplicated] {
         assert!(network.has_hit((1, 2), hit).unwrap(), "{hit:?}");
     }
     let refused = network.namespace(2).unwrap().within(bad_checksums).unwrap();
-    assert_eq!(refused > 0, hit == Hit::Corrupted, "{refused} packets were refused for what is in them");
+    assert_eq!(refused > 0, hit == LinkEffect::Corrupted, "{refused} packets were refused for what is in them");
 }
 
 /// The TCP checksum errors of this namespace. `/proc/net/snmp` has a line of names and a line of
@@ -121,13 +121,13 @@ fn bad_checksums() -> u64 {
 #[test]
 fn tcp_data_survives_20_percent_loss() {
     let _machine = shared();
-    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("20%", "0%"), Hit::Lost).await);
+    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("20%", "0%"), LinkEffect::Lost).await);
 }
 
 #[test]
 fn corrupted_packets_are_rejected_and_retransmitted() {
     let _machine = shared();
-    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("0%", "20%"), Hit::Corrupted).await);
+    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("0%", "20%"), LinkEffect::Corrupted).await);
 }
 
 #[test]
@@ -137,22 +137,22 @@ fn one_way_cut_drops_only_that_direction() {
         let (_run, network) = make(back_end);
         let (one, two) = (udp(&network, 1), udp(&network, 2));
         one.send_to(b"before", at(2)).await.unwrap();
-        hears(&two, b"before").await;
-        network.set([(1, 2)], Passage::Cut).unwrap();
-        assert!(!network.has_hit((1, 2), Hit::Cut).unwrap(), "nothing was sent yet");
+        assert_receives(&two, b"before").await;
+        network.set([(1, 2)], LinkState::Cut).unwrap();
+        assert!(!network.has_hit((1, 2), LinkEffect::Cut).unwrap(), "nothing was sent yet");
         one.send_to(b"lost", at(2)).await.unwrap();
-        until_hit(&network, (1, 2), Hit::Cut).await;
+        until_hit(&network, (1, 2), LinkEffect::Cut).await;
         two.send_to(b"back", at(1)).await.unwrap();
-        hears(&one, b"back").await;
-        assert!(!network.has_hit((2, 1), Hit::Cut).unwrap());
-        network.set([(1, 2)], Passage::Free).unwrap();
+        assert_receives(&one, b"back").await;
+        assert!(!network.has_hit((2, 1), LinkEffect::Cut).unwrap());
+        network.set([(1, 2)], LinkState::Free).unwrap();
         one.send_to(b"after", at(2)).await.unwrap();
-        hears(&two, b"after").await;
-        network.set([(1, 2)], Passage::Cut).unwrap();
-        assert!(!network.has_hit((1, 2), Hit::Cut).unwrap(), "a cut counts from its beginning");
+        assert_receives(&two, b"after").await;
+        network.set([(1, 2)], LinkState::Cut).unwrap();
+        assert!(!network.has_hit((1, 2), LinkEffect::Cut).unwrap(), "a cut counts from its beginning");
         network.heal().unwrap();
         one.send_to(b"healed", at(2)).await.unwrap();
-        hears(&two, b"healed").await;
+        assert_receives(&two, b"healed").await;
     });
 }
 
@@ -165,20 +165,20 @@ fn concurrent_drills_have_separate_networks() {
         let (other_from, other_to) = (udp(&other, 1), udp(&other, 2));
         other_from.send_to(b"theirs", at(2)).await.unwrap();
         from.send_to(b"ours", at(2)).await.unwrap();
-        hears(&to, b"ours").await;
-        hears(&other_to, b"theirs").await;
+        assert_receives(&to, b"ours").await;
+        assert_receives(&other_to, b"theirs").await;
 
         let listen = || std::net::TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let listener = network.namespace(1).unwrap().within(listen).unwrap();
         let there = listener.local_addr().unwrap();
-        assert!(Door::to(network.namespace(1)).connect(there).await.is_ok());
-        assert!(Door::to(network.namespace(2)).connect(there).await.is_err(), "another node's loopback is another");
-        assert!(Door::default().connect(there).await.is_err(), "and the machine's is another");
+        assert!(Dialer::to(network.namespace(1)).connect(there).await.is_ok());
+        assert!(Dialer::to(network.namespace(2)).connect(there).await.is_err(), "another node's loopback is another");
+        assert!(Dialer::default().connect(there).await.is_err(), "and the machine's is another");
     });
 }
 
 /// Namespaces and TUN devices that this process holds open.
-fn held() -> Vec<String> {
+fn open_network_handles() -> Vec<String> {
     let own = std::fs::read_link("/proc/self/ns/net").unwrap();
     let links = std::fs::read_dir("/proc/self/fd").unwrap().flatten().filter_map(|fd| std::fs::read_link(fd.path()).ok());
     let is_of_a_network = |link: &std::path::PathBuf| {
@@ -194,20 +194,20 @@ fn scan_finds_process_in_namespace_and_release_frees_everything() {
         if !has_network(back_end) {
             continue;
         }
-        let before = held();
+        let before = open_network_handles();
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let (run, network) = runtime.block_on(async { make(back_end) });
-        assert_ne!(held(), before, "it is there");
+        assert_ne!(open_network_handles(), before, "it is there");
         assert_eq!(drill_links(), Vec::<String>::new(), "and not in the machine's own network");
         let root = run.path().canonicalize().unwrap();
-        assert_eq!(left(&root).unwrap().len(), 1, "it is written down");
+        assert_eq!(pending(&root).unwrap().len(), 1, "it is written down");
         let sleeper = network.namespace(2).unwrap().within(|| Killed::spawn(Command::new("sleep").arg("600"))).unwrap();
         assert_eq!(scan(&root).unwrap(), [format!("the network namespace of process {}", sleeper.id())]);
         drop(sleeper);
         network.release().unwrap();
-        assert!(left(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());
+        assert!(pending(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());
         drop(network);
         drop(runtime);
-        assert_eq!((held(), drill_links()), (before, Vec::new()));
+        assert_eq!((open_network_handles(), drill_links()), (before, Vec::new()));
     }
 }

@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos::cluster::Cluster;
 use stampede_chaos::history::HistoryWriter;
-use stampede_chaos::host::undo::{Identity, Undo, left, lives};
+use stampede_chaos::host::undo::{ProcessIdentity, Undo, is_alive, pending};
 use stampede_chaos::scenario::Scenario;
 
 use crate::support::{Killed, TOOL, shared, stub_node, until, watchdog_of};
@@ -108,7 +108,7 @@ fn unsupported_fault_is_rejected_before_the_run() {
 }
 
 /// Starts a cluster of one stub node that ignores SIGTERM, in `folder`.
-async fn a_deaf_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
+async fn stub_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
     let (_, text) = Scenario::load("clean").unwrap();
     let scenario = Scenario::parse(&text.replace("nodes = 3", "nodes = 1")).unwrap();
     let (cluster, writer) = stub_node::cluster(&scenario, folder).await;
@@ -143,17 +143,17 @@ fn sigterm_and_sighup_interrupt_a_run() {
 
 /// Starts a run of stub nodes in `folder`, with relative paths. Returns the tool and the node
 /// processes, in order.
-fn a_deaf_run(folder: &Path) -> (Killed, Vec<Identity>) {
+fn stub_run(folder: &Path) -> (Killed, Vec<ProcessIdentity>) {
     stub_node::program(folder);
     let mut command = Command::new(TOOL);
     command.args(["run", "clean", "--seed", "1", "--out", "run", "--node-binary", "deaf"]).current_dir(folder);
     let mut tool = Killed::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
     loop {
-        let begun = left(&folder.join("run")).unwrap_or_default().into_iter();
+        let begun = pending(&folder.join("run")).unwrap_or_default().into_iter();
         let nodes = begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None });
-        let mut nodes: Vec<Identity> = nodes.collect();
+        let mut nodes: Vec<ProcessIdentity> = nodes.collect();
         if nodes.len() == 3 {
-            nodes.sort_by_key(works_in);
+            nodes.sort_by_key(working_directory);
             return (tool, nodes);
         }
         assert!(tool.try_wait().unwrap().is_none(), "it ended by itself");
@@ -161,7 +161,7 @@ fn a_deaf_run(folder: &Path) -> (Killed, Vec<Identity>) {
     }
 }
 
-fn works_in(process: &Identity) -> PathBuf {
+fn working_directory(process: &ProcessIdentity) -> PathBuf {
     std::fs::read_link(format!("/proc/{}/cwd", process.pid)).unwrap()
 }
 
@@ -169,8 +169,8 @@ fn works_in(process: &Identity) -> PathBuf {
 fn nodes_run_in_the_run_folder() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let (mut tool, nodes) = a_deaf_run(folder.path());
-    let at: Vec<PathBuf> = nodes.iter().map(works_in).collect();
+    let (mut tool, nodes) = stub_run(folder.path());
+    let at: Vec<PathBuf> = nodes.iter().map(working_directory).collect();
     kill(Pid::from_raw(tool.id() as i32), Signal::SIGINT).unwrap();
     assert_eq!(tool.wait().unwrap().code(), Some(130));
     let there = folder.path().canonicalize().unwrap().join("run/nodes");
@@ -183,9 +183,9 @@ fn nodes_run_in_the_run_folder() {
 fn node_killed_by_the_interrupt_does_not_fail_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let (mut tool, nodes) = a_deaf_run(folder.path());
+    let (mut tool, nodes) = stub_run(folder.path());
     kill(Pid::from_raw(nodes[0].pid as i32), Signal::SIGHUP).unwrap();
-    while lives(&nodes[1]) {
+    while is_alive(&nodes[1]) {
         // The tool kills this node when it aborts the run.
         std::thread::yield_now();
     }
@@ -197,7 +197,7 @@ fn node_killed_by_the_interrupt_does_not_fail_the_run() {
 async fn node_that_ignores_sigterm_is_killed_and_reported() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let (cluster, _writer) = a_deaf_cluster(folder.path()).await;
+    let (cluster, _writer) = stub_cluster(folder.path()).await;
     let problems = cluster.stop(Duration::ZERO).await;
     assert_eq!(problems, ["node 1 did not stop on SIGTERM and was killed"]);
     assert!(!cluster.node(1).is_running());
@@ -209,7 +209,7 @@ async fn node_that_ignores_sigterm_is_killed_and_reported() {
 async fn watchdog_lives_as_long_as_the_cluster() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let (cluster, _writer) = a_deaf_cluster(folder.path()).await;
+    let (cluster, _writer) = stub_cluster(folder.path()).await;
     let run = folder.path().join("run").canonicalize().unwrap();
     // Wait as long as the same program takes to start and exit. A watchdog with a closed pipe would
     // be gone by then.

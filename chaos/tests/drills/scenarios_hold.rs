@@ -154,7 +154,7 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
     "#;
     let (_folder, run) = drill("33s", faults);
     for kind in ["mute-leader", "deafen-leader"] {
-        assert!(gave_way(kind, history(&run)), "the leader was not replaced during {kind}");
+        assert!(leader_was_replaced(kind, history(&run)), "the leader was not replaced during {kind}");
     }
 }
 
@@ -171,7 +171,7 @@ fn history(run: &Path) -> impl Iterator<Item = Record> {
 
 /// Whether another node led in a later term during the fault, going only by the order of the
 /// records.
-fn gave_way(kind: &str, history: impl Iterator<Item = Record>) -> bool {
+fn leader_was_replaced(kind: &str, history: impl Iterator<Item = Record>) -> bool {
     let mut cut = None;
     for record in history {
         match record {
@@ -195,7 +195,7 @@ fn replacement_needs_another_leader_in_a_later_term() {
     let (kind, role) = ("deafen-leader", NodeRole::Leader);
     let cut = |stage| Record::Fault(FaultEvent { at_ns: 0, fault: 1, stage, kind: kind.into(), node: 1, role, term: 2 });
     let leads = |node, term| Record::Status(Box::new(StatusSample { node, role, term, ..StatusSample::default() }));
-    assert!(gave_way(kind, [cut(FaultStage::Injected), leads(2, 3)].into_iter()));
+    assert!(leader_was_replaced(kind, [cut(FaultStage::Injected), leads(2, 3)].into_iter()));
     let stays = [cut(FaultStage::Injected), leads(1, 3), leads(2, 1), cut(FaultStage::Healed), leads(2, 4)];
-    assert!(!gave_way(kind, stays.into_iter()));
+    assert!(!leader_was_replaced(kind, stays.into_iter()));
 }

@@ -32,20 +32,20 @@ use crate::domain::LedgerTime;
 use crate::limits;
 use crate::planted::Bug;
 
-pub(crate) struct AgreedTime<RT: AsyncRuntime> {
-    own: Clock,
-    peers: Mutex<BTreeMap<u64, Told<RT>>>,
+pub(crate) struct ClusterClock<RT: AsyncRuntime> {
+    local_clock: Clock,
+    peers: Mutex<BTreeMap<u64, ClockSample<RT>>>,
     /// Source of the voter set. It is set later, because Raft starts after this struct is created.
     metrics: OnceLock<WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>>,
 }
 
 /// A peer's clock reading, and the instant at which it arrived.
-struct Told<RT: AsyncRuntime> {
+struct ClockSample<RT: AsyncRuntime> {
     clock_ms: u64,
     at: InstantOf<TypeConfig<RT>>,
 }
 
-impl<RT: AsyncRuntime> Told<RT> {
+impl<RT: AsyncRuntime> ClockSample<RT> {
     /// Extrapolates the reading with this node's monotonic clock. Returns `None` if the sample is
     /// too old.
     fn clock_ms(&self) -> Option<u64> {
@@ -54,36 +54,36 @@ impl<RT: AsyncRuntime> Told<RT> {
     }
 }
 
-impl<RT: AsyncRuntime> AgreedTime<RT> {
+impl<RT: AsyncRuntime> ClusterClock<RT> {
     pub(crate) fn new(own: Clock) -> Self {
-        Self { own, peers: Mutex::default(), metrics: OnceLock::new() }
+        Self { local_clock: own, peers: Mutex::default(), metrics: OnceLock::new() }
     }
 
     /// Starts reading the voter set from `metrics`.
-    pub(crate) fn follow(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
+    pub(crate) fn track_membership(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
         let is_first = self.metrics.set(metrics).is_ok();
         debug_assert!(is_first, "a node has only one Raft instance");
     }
 
     /// This node's own clock in Unix milliseconds, as reported to its peers.
-    pub(crate) fn own_ms(&self) -> u64 {
-        (self.own)()
+    pub(crate) fn local_ms(&self) -> u64 {
+        (self.local_clock)()
     }
 
     /// Records the clock in a response from `peer`. 0 means that the peer does not report it.
-    pub(crate) fn heard(&self, peer: u64, clock_ms: u64) {
+    pub(crate) fn record_peer_clock(&self, peer: u64, clock_ms: u64) {
         if clock_ms > 0 {
-            let sample = Told { clock_ms, at: TypeConfig::<RT>::now() };
+            let sample = ClockSample { clock_ms, at: TypeConfig::<RT>::now() };
             self.peers.lock().insert(peer, sample);
         }
     }
 
     pub(crate) fn now(&self) -> LedgerTime {
         if Bug::TrustLeaderClock.is_active() {
-            return LedgerTime(self.own_ms());
+            return LedgerTime(self.local_ms());
         }
         let (clocks, voters) = self.clocks();
-        LedgerTime(agreed(clocks.into_values().collect(), voters))
+        LedgerTime(quorum_time(clocks.into_values().collect(), voters))
     }
 
     /// Offset of each known voter clock from cluster time, in milliseconds; positive is ahead.
@@ -95,20 +95,20 @@ impl<RT: AsyncRuntime> AgreedTime<RT> {
 
     /// Returns the clocks of this node and of the voters with a sample, and the number of voters.
     fn clocks(&self) -> (BTreeMap<u64, u64>, usize) {
-        let Some(metrics) = self.metrics.get() else { return ([(0, self.own_ms())].into(), 1) };
+        let Some(metrics) = self.metrics.get() else { return ([(0, self.local_ms())].into(), 1) };
         let metrics = metrics.borrow_watched();
         let peers = self.peers.lock();
         let voters: Vec<u64> = metrics.membership_config.membership().voter_ids().collect();
         let sample = |voter: &u64| Some((*voter, peers.get(voter)?.clock_ms()?));
         let mut clocks: BTreeMap<u64, u64> = voters.iter().filter_map(sample).collect();
-        clocks.insert(metrics.id, self.own_ms());
+        clocks.insert(metrics.id, self.local_ms());
         (clocks, voters.len())
     }
 }
 
 /// Returns the latest time that a quorum of clocks has reached, or the earliest clock if fewer than
 /// a quorum are known.
-fn agreed(mut clocks: Vec<u64>, voters: usize) -> u64 {
+fn quorum_time(mut clocks: Vec<u64>, voters: usize) -> u64 {
     clocks.sort_unstable();
     let majority = voters / 2 + 1;
     clocks[clocks.len().saturating_sub(majority)]
@@ -133,31 +133,35 @@ mod tests {
     #[test]
     fn one_wrong_clock_of_three_is_ignored() {
         for wrong in [AHEAD, BEHIND] {
-            assert_eq!(agreed(vec![wrong, RIGHT, RIGHT], 3), RIGHT);
+            assert_eq!(quorum_time(vec![wrong, RIGHT, RIGHT], 3), RIGHT);
         }
-        assert_eq!(agreed(vec![AHEAD, RIGHT], 3), RIGHT, "the third is unreachable");
-        assert_eq!(agreed(vec![AHEAD], 3), AHEAD, "no peer is reachable, so this node cannot be a working leader");
+        assert_eq!(quorum_time(vec![AHEAD, RIGHT], 3), RIGHT, "the third is unreachable");
+        assert_eq!(quorum_time(vec![AHEAD], 3), AHEAD, "no peer is reachable, so this node cannot be a working leader");
     }
 
     #[test]
     fn two_fast_clocks_of_five_are_ignored_in_any_quorum() {
         for heard in [vec![AHEAD, AHEAD, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT, RIGHT]] {
-            assert_eq!(agreed(heard, 5), RIGHT);
+            assert_eq!(quorum_time(heard, 5), RIGHT);
         }
-        assert_eq!(agreed(vec![AHEAD, BEHIND, RIGHT, RIGHT, RIGHT], 5), RIGHT);
-        assert_eq!(agreed(vec![BEHIND, BEHIND, RIGHT, RIGHT, RIGHT], 5), RIGHT);
+        assert_eq!(quorum_time(vec![AHEAD, BEHIND, RIGHT, RIGHT, RIGHT], 5), RIGHT);
+        assert_eq!(quorum_time(vec![BEHIND, BEHIND, RIGHT, RIGHT, RIGHT], 5), RIGHT);
     }
 
     #[test]
     fn single_node_uses_its_own_clock() {
-        assert_eq!(agreed(vec![RIGHT], 1), RIGHT);
-        assert_eq!(AgreedTime::<SimRuntime>::new(Arc::new(|| RIGHT)).clocks(), ([(0, RIGHT)].into(), 1), "before Raft starts");
+        assert_eq!(quorum_time(vec![RIGHT], 1), RIGHT);
+        assert_eq!(
+            ClusterClock::<SimRuntime>::new(Arc::new(|| RIGHT)).clocks(),
+            ([(0, RIGHT)].into(), 1),
+            "before Raft starts"
+        );
     }
 
     #[test]
     fn sample_is_extrapolated_until_it_is_too_old() {
         SimRuntime::with_seed(0).block_on(async {
-            let sample = Told::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
+            let sample = ClockSample::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
             TypeConfig::<SimRuntime>::sleep(Duration::from_secs(90)).await;
             assert_eq!(sample.clock_ms(), Some(RIGHT + 90_000));
             TypeConfig::<SimRuntime>::sleep(limits::PEER_CLOCK_AGE_MAX).await;

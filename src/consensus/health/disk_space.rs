@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use crate::limits;
 
 #[derive(Debug, Default)]
-pub(crate) struct LowDisks {
+pub(crate) struct LowDiskState {
     local: AtomicBool,
     /// Peers whose last response reported a low disk. Entries do not expire: a disk is assumed to
     /// stay low while its node is down, and the node reports any change when it returns.
@@ -27,8 +27,8 @@ pub(crate) struct LowDisks {
     decision: AtomicU64,
 }
 
-impl LowDisks {
-    pub(crate) fn set_own(&self, is_low: bool) {
+impl LowDiskState {
+    pub(crate) fn set_local_low(&self, is_low: bool) {
         self.local.store(is_low, Ordering::Relaxed);
     }
 
@@ -37,7 +37,7 @@ impl LowDisks {
     }
 
     /// Records the disk state in a response from `peer`.
-    pub(crate) fn heard(&self, peer: u64, is_low: bool) {
+    pub(crate) fn record_peer(&self, peer: u64, is_low: bool) {
         let mut peers = self.peers.lock();
         if is_low {
             peers.insert(peer)
@@ -46,13 +46,13 @@ impl LowDisks {
         };
     }
 
-    pub(crate) fn peer(&self, peer: u64) -> bool {
+    pub(crate) fn is_peer_low(&self, peer: u64) -> bool {
         self.peers.lock().contains(&peer)
     }
 
     /// Records whether the leader of `term`, possibly this node, rejects new orders. A decision
     /// from an earlier term is ignored. Returns true if the decision changed.
-    pub(crate) fn told(&self, term: u64, refuses: bool) -> bool {
+    pub(crate) fn record_decision(&self, term: u64, refuses: bool) -> bool {
         let decision = (term << 1) | u64::from(refuses);
         let before =
             self.decision.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |old| (term >= (old >> 1)).then_some(decision));
@@ -60,7 +60,7 @@ impl LowDisks {
     }
 
     /// The term whose leader rejects new orders, if any.
-    pub(crate) fn refused_in(&self) -> Option<u64> {
+    pub(crate) fn rejecting_term(&self) -> Option<u64> {
         let decision = self.decision.load(Ordering::Relaxed);
         (decision & 1 == 1).then_some(decision >> 1)
     }
@@ -72,38 +72,38 @@ pub(crate) struct Voter {
     pub(crate) node_id: u64,
     pub(crate) is_low: bool,
     /// The voter has responded recently. Always true for the leader.
-    pub(crate) is_heard: bool,
+    pub(crate) is_reachable: bool,
     /// Log entries that the voter may lack.
     pub(crate) lag: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    TakeOrders,
-    RefuseOrders,
-    HandOverTo(u64),
+pub(crate) enum LowDiskAction {
+    AcceptOrders,
+    RejectOrders,
+    TransferLeadershipTo(u64),
 }
 
 /// Decides whether the leader accepts new orders, rejects them or transfers leadership.
 ///
 /// Only reachable voters count as having space, because an unreachable one may be low by the time
 /// it returns. `may_hand_over` is false shortly after an earlier leadership transfer.
-pub(crate) fn judge(me: u64, voters: &[Voter], may_hand_over: bool) -> Verdict {
+pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskAction {
     if !voters.iter().any(|voter| voter.is_low) {
-        return Verdict::TakeOrders;
+        return LowDiskAction::AcceptOrders;
     }
-    let with_space: Vec<&Voter> = voters.iter().filter(|voter| voter.is_heard && !voter.is_low).collect();
+    let with_space: Vec<&Voter> = voters.iter().filter(|voter| voter.is_reachable && !voter.is_low).collect();
     // Fewer than a majority have space.
     if with_space.len() <= voters.len() / 2 {
-        return Verdict::RefuseOrders;
+        return LowDiskAction::RejectOrders;
     }
     if with_space.iter().any(|voter| voter.node_id == me) {
-        return Verdict::TakeOrders;
+        return LowDiskAction::AcceptOrders;
     }
     let able = with_space.iter().filter(|voter| voter.lag <= limits::TRANSFER_LAG_ENTRIES_MAX);
     match able.min_by_key(|voter| voter.lag) {
-        Some(voter) if may_hand_over => Verdict::HandOverTo(voter.node_id),
-        _ => Verdict::RefuseOrders,
+        Some(voter) if may_hand_over => LowDiskAction::TransferLeadershipTo(voter.node_id),
+        _ => LowDiskAction::RejectOrders,
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
     const BEHIND: u64 = limits::TRANSFER_LAG_ENTRIES_MAX + 1;
 
     fn voter(node_id: u64, is_low: bool) -> Voter {
-        Voter { node_id, is_low, is_heard: true, lag: 0 }
+        Voter { node_id, is_low, is_reachable: true, lag: 0 }
     }
 
     /// Builds one voter per element of `low`, this node first.
@@ -130,58 +130,62 @@ mod tests {
     #[test]
     fn orders_are_accepted_while_a_majority_including_the_leader_has_space() {
         for (low, expected) in [
-            ([false, false, false], Verdict::TakeOrders),
-            ([false, true, false], Verdict::TakeOrders),
-            ([true, false, false], Verdict::HandOverTo(2)),
-            ([false, true, true], Verdict::RefuseOrders),
-            ([true, true, false], Verdict::RefuseOrders),
-            ([true, true, true], Verdict::RefuseOrders),
+            ([false, false, false], LowDiskAction::AcceptOrders),
+            ([false, true, false], LowDiskAction::AcceptOrders),
+            ([true, false, false], LowDiskAction::TransferLeadershipTo(2)),
+            ([false, true, true], LowDiskAction::RejectOrders),
+            ([true, true, false], LowDiskAction::RejectOrders),
+            ([true, true, true], LowDiskAction::RejectOrders),
         ] {
-            assert_eq!(judge(ME, &voters(low), true), expected, "{low:?}");
+            assert_eq!(decide(ME, &voters(low), true), expected, "{low:?}");
         }
-        assert_eq!(judge(ME, &voters([true]), true), Verdict::RefuseOrders, "a single node has no transfer target");
-        assert_eq!(judge(ME, &voters([false, true, true, false, false]), true), Verdict::TakeOrders);
-        assert_eq!(judge(ME, &voters([false, true]), true), Verdict::RefuseOrders, "a majority of two is both");
+        assert_eq!(decide(ME, &voters([true]), true), LowDiskAction::RejectOrders, "a single node has no transfer target");
+        assert_eq!(decide(ME, &voters([false, true, true, false, false]), true), LowDiskAction::AcceptOrders);
+        assert_eq!(decide(ME, &voters([false, true]), true), LowDiskAction::RejectOrders, "a majority of two is both");
     }
 
     #[test]
     fn low_leader_transfers_to_the_least_lagging_voter_with_space() {
         let behind = Voter { lag: BEHIND, ..voter(2, false) };
-        assert_eq!(judge(ME, &[voter(ME, true), behind, voter(3, false)], true), Verdict::HandOverTo(3));
+        assert_eq!(decide(ME, &[voter(ME, true), behind, voter(3, false)], true), LowDiskAction::TransferLeadershipTo(3));
         let slow = Voter { lag: 5, ..voter(2, false) };
-        assert_eq!(judge(ME, &[voter(ME, true), slow, voter(3, false)], true), Verdict::HandOverTo(3));
+        assert_eq!(decide(ME, &[voter(ME, true), slow, voter(3, false)], true), LowDiskAction::TransferLeadershipTo(3));
         let both_behind = [voter(ME, true), behind, Voter { node_id: 3, ..behind }];
-        assert_eq!(judge(ME, &both_behind, true), Verdict::RefuseOrders);
-        assert_eq!(judge(ME, &voters([true, false, false]), false), Verdict::RefuseOrders, "a transfer was tried recently");
+        assert_eq!(decide(ME, &both_behind, true), LowDiskAction::RejectOrders);
+        assert_eq!(
+            decide(ME, &voters([true, false, false]), false),
+            LowDiskAction::RejectOrders,
+            "a transfer was tried recently"
+        );
     }
 
     #[test]
     fn unreachable_voter_matters_only_when_another_is_low() {
-        let silent = Voter { is_heard: false, ..voter(2, false) };
-        assert_eq!(judge(ME, &[voter(ME, false), silent, voter(3, true)], true), Verdict::RefuseOrders);
-        assert_eq!(judge(ME, &[voter(ME, false), silent, voter(3, false)], true), Verdict::TakeOrders);
+        let silent = Voter { is_reachable: false, ..voter(2, false) };
+        assert_eq!(decide(ME, &[voter(ME, false), silent, voter(3, true)], true), LowDiskAction::RejectOrders);
+        assert_eq!(decide(ME, &[voter(ME, false), silent, voter(3, false)], true), LowDiskAction::AcceptOrders);
     }
 
     #[test]
     fn decision_from_an_earlier_term_is_ignored() {
-        let disks = LowDisks::default();
-        assert_eq!(disks.refused_in(), None);
-        assert!(disks.told(5, true));
-        assert!(!disks.told(5, true), "unchanged");
-        assert!(!disks.told(4, false), "earlier term");
-        assert_eq!(disks.refused_in(), Some(5));
-        assert!(disks.told(6, false));
-        assert!(!disks.told(5, true), "earlier term");
-        assert_eq!(disks.refused_in(), None);
+        let disks = LowDiskState::default();
+        assert_eq!(disks.rejecting_term(), None);
+        assert!(disks.record_decision(5, true));
+        assert!(!disks.record_decision(5, true), "unchanged");
+        assert!(!disks.record_decision(4, false), "earlier term");
+        assert_eq!(disks.rejecting_term(), Some(5));
+        assert!(disks.record_decision(6, false));
+        assert!(!disks.record_decision(5, true), "earlier term");
+        assert_eq!(disks.rejecting_term(), None);
     }
 
     #[test]
     fn peer_stays_low_until_it_reports_otherwise() {
-        let disks = LowDisks::default();
-        assert!(!disks.peer(2));
-        disks.heard(2, true);
-        assert!(disks.peer(2) && !disks.peer(3));
-        disks.heard(2, false);
-        assert!(!disks.peer(2));
+        let disks = LowDiskState::default();
+        assert!(!disks.is_peer_low(2));
+        disks.record_peer(2, true);
+        assert!(disks.is_peer_low(2) && !disks.is_peer_low(3));
+        disks.record_peer(2, false);
+        assert!(!disks.is_peer_low(2));
     }
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 
 #[derive(Debug, Default)]
-pub(crate) struct Draining {
+pub(crate) struct DrainState {
     /// Stays set until the operator undoes the drain or the process exits.
     pub(crate) is_drained: AtomicBool,
     pub(crate) is_stopping: AtomicBool,
@@ -14,16 +14,16 @@ pub(crate) struct Draining {
     peers: Mutex<BTreeMap<u64, bool>>,
 }
 
-impl Draining {
-    pub(crate) fn own(&self) -> bool {
+impl DrainState {
+    pub(crate) fn is_local_draining(&self) -> bool {
         self.is_drained.load(Ordering::Relaxed) || self.is_stopping.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn heard(&self, peer: u64, is_draining: bool) {
+    pub(crate) fn record_peer(&self, peer: u64, is_draining: bool) {
         self.peers.lock().insert(peer, is_draining);
     }
 
-    pub(crate) fn peer(&self, peer: u64) -> bool {
+    pub(crate) fn is_peer_draining(&self, peer: u64) -> bool {
         self.peers.lock().get(&peer) == Some(&true)
     }
 }

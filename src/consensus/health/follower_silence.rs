@@ -5,7 +5,7 @@
 //! can detect this. The same holds for a follower that reaches a leader which has lost its quorum.
 //! So each append carries how long the leader has been unable to serve that follower, and the
 //! follower treats this like the same time without leader contact
-//! ([`LeaderHeard`](super::leadership::LeaderHeard)). A leader that reports nothing runs a version
+//! ([`LeaderContact`](super::leadership::LeaderContact)). A leader that reports nothing runs a version
 //! without this feature and counts as healthy.
 //!
 //! The report arrives even if no response does: openraft sends heartbeats separately from
@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 
 use crate::consensus::types::TypeConfig;
 
-pub(crate) struct Unanswered<RT: AsyncRuntime> {
+pub(crate) struct FollowerSilence<RT: AsyncRuntime> {
     /// For each peer, the first message sent since its last response.
     first: Mutex<BTreeMap<u64, Sent<RT>>>,
     /// Source of the voter set. It is set later, because Raft starts after this struct is created.
@@ -37,22 +37,22 @@ struct Sent<RT: AsyncRuntime> {
     at: InstantOf<TypeConfig<RT>>,
 }
 
-impl<RT: AsyncRuntime> Default for Unanswered<RT> {
+impl<RT: AsyncRuntime> Default for FollowerSilence<RT> {
     fn default() -> Self {
         Self { first: Mutex::default(), metrics: OnceLock::new() }
     }
 }
 
-impl<RT: AsyncRuntime> Unanswered<RT> {
+impl<RT: AsyncRuntime> FollowerSilence<RT> {
     /// Starts reading the voter set from `metrics`.
-    pub(crate) fn follow(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
+    pub(crate) fn track_membership(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
         let is_first = self.metrics.set(metrics).is_ok();
         debug_assert!(is_first, "a node has only one Raft instance");
     }
 
     /// Records that the leader of `term` sends a message to `peer`. Returns how long that peer or
     /// the quorum has been silent, whichever is longer. Each term starts from zero.
-    pub(crate) fn sent(&self, peer: u64, term: u64) -> Duration {
+    pub(crate) fn record_send(&self, peer: u64, term: u64) -> Duration {
         let sent = || Sent { term, at: TypeConfig::<RT>::now() };
         let mut first = self.first.lock();
         let of_peer = first.entry(peer).or_insert_with(sent);
@@ -63,25 +63,25 @@ impl<RT: AsyncRuntime> Unanswered<RT> {
             let of_term = first.get(peer).filter(|first| first.term == term);
             of_term.map_or(Duration::ZERO, |first| first.at.elapsed())
         };
-        silence(&peer).max(self.of_majorities(silence))
+        silence(&peer).max(self.joint_quorum_silence(silence))
     }
 
-    pub(crate) fn answered(&self, peer: u64) {
+    pub(crate) fn record_response(&self, peer: u64) {
         self.first.lock().remove(&peer);
     }
 
     /// A joint configuration needs a quorum of both the old and the new voters.
-    fn of_majorities(&self, silence: impl Fn(&u64) -> Duration) -> Duration {
+    fn joint_quorum_silence(&self, silence: impl Fn(&u64) -> Duration) -> Duration {
         let Some(metrics) = self.metrics.get() else { return Duration::ZERO };
         let membership = metrics.borrow_watched().membership_config.clone();
         let majorities = membership.membership().get_joint_config().iter();
-        majorities.map(|voters| of_majority(voters.iter().map(&silence).collect())).max().unwrap_or_default()
+        majorities.map(|voters| quorum_silence(voters.iter().map(&silence).collect())).max().unwrap_or_default()
     }
 }
 
 /// Returns the longest silence within the quorum that responded most recently. The leader is one of
 /// the voters and is never silent.
-fn of_majority(mut silences: Vec<Duration>) -> Duration {
+fn quorum_silence(mut silences: Vec<Duration>) -> Duration {
     silences.sort_unstable();
     silences.get(silences.len() / 2).copied().unwrap_or_default()
 }
@@ -106,34 +106,34 @@ mod tests {
             (&[0, 9, 0, 8, 7], 7),
         ] {
             let silences = silences.iter().copied().map(Duration::from_secs).collect();
-            assert_eq!(of_majority(silences), Duration::from_secs(expected));
+            assert_eq!(quorum_silence(silences), Duration::from_secs(expected));
         }
     }
 
     #[test]
     fn silence_starts_at_the_first_unanswered_message() {
         SimRuntime::with_seed(0).block_on(async {
-            let unanswered = Unanswered::<SimRuntime>::default();
+            let unanswered = FollowerSilence::<SimRuntime>::default();
             for silence in [0, 1, 2] {
-                assert_eq!((unanswered.sent(2, 5), unanswered.sent(3, 5)), (silence * HEARTBEAT, Duration::ZERO));
-                unanswered.answered(3);
+                assert_eq!((unanswered.record_send(2, 5), unanswered.record_send(3, 5)), (silence * HEARTBEAT, Duration::ZERO));
+                unanswered.record_response(3);
                 SimRuntime::sleep(HEARTBEAT).await;
             }
-            unanswered.answered(2);
+            unanswered.record_response(2);
             SimRuntime::sleep(HEARTBEAT).await;
-            assert_eq!(unanswered.sent(2, 5), Duration::ZERO, "nothing was sent since its response");
+            assert_eq!(unanswered.record_send(2, 5), Duration::ZERO, "nothing was sent since its response");
         });
     }
 
     #[test]
     fn silence_restarts_in_a_new_term() {
         SimRuntime::with_seed(0).block_on(async {
-            let unanswered = Unanswered::<SimRuntime>::default();
-            unanswered.sent(2, 5);
+            let unanswered = FollowerSilence::<SimRuntime>::default();
+            unanswered.record_send(2, 5);
             SimRuntime::sleep(HEARTBEAT).await;
-            assert_eq!(unanswered.sent(2, 6), Duration::ZERO);
+            assert_eq!(unanswered.record_send(2, 6), Duration::ZERO);
             SimRuntime::sleep(HEARTBEAT).await;
-            assert_eq!(unanswered.sent(2, 6), HEARTBEAT);
+            assert_eq!(unanswered.record_send(2, 6), HEARTBEAT);
         });
     }
 }

@@ -4,7 +4,7 @@
 //! leader that reaches both it and a quorum. A leader is isolated when it has had no contact with a
 //! quorum for that long. An isolated node rejects requests at once, so that clients try another
 //! node instead of waiting for a leader. New requests check here; requests that already wait are
-//! aborted by [`CutOff::watch`].
+//! aborted by [`IsolationDetector::watch`].
 //!
 //! A follower that regains contact with the same leader stays in hold-down for as long as detection
 //! takes, like a flapping route in a router. Otherwise a request admitted between two partitions
@@ -22,37 +22,37 @@ use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::leadership::{LeaderHeard, hears_a_majority};
+use super::leadership::{LeaderContact, has_quorum_contact};
 use crate::consensus::types::TypeConfig;
 use crate::limits;
 
-pub(crate) struct CutOff<RT: AsyncRuntime> {
+pub(crate) struct IsolationDetector<RT: AsyncRuntime> {
     metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
-    leader_contact: Arc<LeaderHeard<RT>>,
+    leader_contact: Arc<LeaderContact<RT>>,
     /// Half of the detection time. An outage is noticed after one half without contact, and counts
     /// as isolation after the second half.
     half_timeout: Duration,
-    outage: Mutex<Option<Noticed<RT>>>,
+    outage: Mutex<Option<Outage<RT>>>,
 }
 
 /// A period without leader contact, as observed by requests.
 ///
 /// It starts at the first request that finds no leader, not at the last contact: a former leader or
 /// a newly joined node has had no leader contact for a long time without being isolated.
-struct Noticed<RT: AsyncRuntime> {
+struct Outage<RT: AsyncRuntime> {
     since: InstantOf<TypeConfig<RT>>,
     last: InstantOf<TypeConfig<RT>>,
     /// The term in which the outage began.
     term: u64,
 }
 
-impl<RT: AsyncRuntime> CutOff<RT> {
+impl<RT: AsyncRuntime> IsolationDetector<RT> {
     pub(crate) fn new(
         metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
-        leader_contact: Arc<LeaderHeard<RT>>,
+        leader_contact: Arc<LeaderContact<RT>>,
         election_timeout_max: Duration,
     ) -> Self {
-        let half_timeout = limits::CUT_OFF_AFTER_ELECTIONS / 2 * election_timeout_max;
+        let half_timeout = limits::ISOLATED_AFTER_ELECTION_TIMEOUTS / 2 * election_timeout_max;
         Self { metrics, leader_contact, half_timeout, outage: Mutex::default() }
     }
 
@@ -61,48 +61,49 @@ impl<RT: AsyncRuntime> CutOff<RT> {
     /// Contact ends the outage, unless it is with the same leader that this node was isolated from
     /// or lost only briefly. On a flapping link the next silence belongs to the same outage.
     /// Otherwise requests would wait for detection each time, or it would never happen.
-    fn hears(&self) -> bool {
+    fn check_contact(&self) -> bool {
         let (leads, term) = {
             let metrics = self.metrics.borrow_watched();
-            (hears_a_majority(&metrics, self.half_timeout), metrics.current_term)
+            (has_quorum_contact(&metrics, self.half_timeout), metrics.current_term)
         };
-        let has_contact = leads || self.leader_contact.within(self.half_timeout);
+        let has_contact = leads || self.leader_contact.is_within(self.half_timeout);
         if has_contact {
-            let may_flap =
-                |outage: &Noticed<RT>| !leads && outage.term == term && (self.was_cut(outage) || self.is_fresh(outage));
+            let may_flap = |outage: &Outage<RT>| {
+                !leads && outage.term == term && (self.reached_isolation(outage) || self.is_recent(outage))
+            };
             self.outage().take_if(|outage| !may_flap(outage));
         }
         has_contact
     }
 
-    fn was_cut(&self, outage: &Noticed<RT>) -> bool {
+    fn reached_isolation(&self, outage: &Outage<RT>) -> bool {
         outage.last > outage.since + self.half_timeout
     }
 
     /// Whether contact was regained less than the detection time ago.
-    fn is_fresh(&self, outage: &Noticed<RT>) -> bool {
+    fn is_recent(&self, outage: &Outage<RT>) -> bool {
         outage.last.elapsed() < 2 * self.half_timeout
     }
 
-    fn outage(&self) -> MutexGuard<'_, Option<Noticed<RT>>> {
+    fn outage(&self) -> MutexGuard<'_, Option<Outage<RT>>> {
         self.outage.lock()
     }
 
     pub(crate) fn is_held_down(&self) -> bool {
-        self.outage().as_ref().is_some_and(|outage| self.was_cut(outage) && self.is_fresh(outage))
+        self.outage().as_ref().is_some_and(|outage| self.reached_isolation(outage) && self.is_recent(outage))
     }
 
-    pub(crate) fn is_so(&self) -> bool {
-        if self.hears() {
+    pub(crate) fn is_isolated(&self) -> bool {
+        if self.check_contact() {
             return self.is_held_down();
         }
         let (now, term) = (TypeConfig::<RT>::now(), self.metrics.borrow_watched().current_term);
         let mut outage = self.outage();
         // If no request saw the outage for a whole request deadline, this may be a separate one.
         let is_same_outage =
-            |outage: &&Noticed<RT>| outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_fresh(outage);
+            |outage: &&Outage<RT>| outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_recent(outage);
         let (since, term) = outage.as_ref().filter(is_same_outage).map_or((now, term), |outage| (outage.since, outage.term));
-        *outage = Some(Noticed { since, last: now, term });
+        *outage = Some(Outage { since, last: now, term });
         since.elapsed() > self.half_timeout
     }
 
@@ -116,7 +117,7 @@ impl<RT: AsyncRuntime> CutOff<RT> {
     ) {
         while !stopped.load(Ordering::Acquire) {
             TypeConfig::<RT>::sleep(self.half_timeout / 4).await;
-            if !self.hears() && has_waiters() && self.is_so() {
+            if !self.check_contact() && has_waiters() && self.is_isolated() {
                 abort_waiters();
             }
         }

@@ -44,7 +44,7 @@ impl<RT: AsyncRuntime> Leadership<RT> {
 
     /// The leader to suggest to a client whose request failed for `reason`. A leader without a
     /// quorum is not suggested.
-    pub(crate) fn worth_asking(&self, reason: RetryReason) -> Option<u64> {
+    pub(crate) fn leader_hint(&self, reason: RetryReason) -> Option<u64> {
         self.leader().filter(|_| reason != RetryReason::NoLeader)
     }
 
@@ -67,12 +67,12 @@ impl<RT: AsyncRuntime> Leadership<RT> {
     }
 
     /// Waits until `leader` is no longer the leader of `term`, or Raft has stopped.
-    pub(crate) async fn lost(mut self, leader: u64, term: u64) {
+    pub(crate) async fn wait_until_lost(mut self, leader: u64, term: u64) {
         while self.current() == Some((leader, term)) && self.changed().await {}
     }
 
     /// Waits until the leader differs from `known`. Returns false if Raft has stopped.
-    pub(crate) async fn other_than(mut self, known: Option<u64>) -> bool {
+    pub(crate) async fn wait_for_other_leader(mut self, known: Option<u64>) -> bool {
         while self.leader() == known {
             if !self.changed().await {
                 return false;
@@ -83,7 +83,7 @@ impl<RT: AsyncRuntime> Leadership<RT> {
 }
 
 /// Whether this node is the leader and a quorum has responded within `within`.
-pub(crate) fn hears_a_majority<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, within: Duration) -> bool {
+pub(crate) fn has_quorum_contact<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, within: Duration) -> bool {
     if metrics.state != ServerState::Leader {
         return false;
     }
@@ -93,12 +93,12 @@ pub(crate) fn hears_a_majority<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfi
 }
 
 /// On the leader: whether the member has acknowledged a heartbeat within `within`.
-pub(crate) fn has_answered<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, node_id: u64, within: Duration) -> bool {
-    last_answer(metrics, node_id).is_some_and(|last| last.elapsed() <= within)
+pub(crate) fn has_recent_ack<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, node_id: u64, within: Duration) -> bool {
+    last_ack(metrics, node_id).is_some_and(|last| last.elapsed() <= within)
 }
 
 /// On the leader: the send time of the last heartbeat that the member acknowledged.
-pub(crate) fn last_answer<RT: AsyncRuntime>(
+pub(crate) fn last_ack<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     node_id: u64,
 ) -> Option<InstantOf<TypeConfig<RT>>> {
@@ -107,22 +107,22 @@ pub(crate) fn last_answer<RT: AsyncRuntime>(
 
 /// The last time this node accepted an append from a leader (openraft does not expose it), and how
 /// long that leader had then been without a response from this node or from a quorum.
-pub(crate) struct LeaderHeard<RT: AsyncRuntime>(Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>);
+pub(crate) struct LeaderContact<RT: AsyncRuntime>(Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>);
 
-impl<RT: AsyncRuntime> Default for LeaderHeard<RT> {
+impl<RT: AsyncRuntime> Default for LeaderContact<RT> {
     fn default() -> Self {
         Self(Mutex::new(None))
     }
 }
 
-impl<RT: AsyncRuntime> LeaderHeard<RT> {
-    pub(crate) fn now(&self, unanswered: Duration) {
+impl<RT: AsyncRuntime> LeaderContact<RT> {
+    pub(crate) fn record(&self, unanswered: Duration) {
         *self.0.lock() = Some((TypeConfig::<RT>::now(), unanswered));
     }
 
     /// Whether there was contact in both directions within `duration`. With one direction only, the
     /// leader cannot serve this node's clients.
-    pub(crate) fn within(&self, duration: Duration) -> bool {
+    pub(crate) fn is_within(&self, duration: Duration) -> bool {
         let heard = self.0.lock();
         heard.is_some_and(|(at, unanswered)| at.elapsed() <= duration && unanswered <= duration)
     }

@@ -23,13 +23,13 @@ pub(crate) struct MatchIndexes(Mutex<BTreeMap<u64, (u64, Option<u64>)>>);
 impl MatchIndexes {
     /// Records the match index from a heartbeat: openraft sets a heartbeat's previous entry to the
     /// last one that the peer has acknowledged.
-    pub(crate) fn heartbeat(&self, peer: u64, term: u64, previous: Option<u64>) {
+    pub(crate) fn record_heartbeat(&self, peer: u64, term: u64, previous: Option<u64>) {
         self.0.lock().insert(peer, (term, previous));
     }
 
     /// The peer's match index in `term`. Entries acknowledged in another term may have been
     /// overwritten since.
-    pub(crate) fn of(&self, peer: u64, term: u64) -> Option<u64> {
+    pub(crate) fn get(&self, peer: u64, term: u64) -> Option<u64> {
         let known = self.0.lock();
         known.get(&peer).filter(|(of_term, _)| *of_term == term)?.1
     }
@@ -37,7 +37,7 @@ impl MatchIndexes {
 
 /// Returns an error if a follower that lacks the leader's entry at `conflict` had already
 /// acknowledged it, according to the leader's `match_index`.
-pub(crate) fn reverted(conflict: u64, match_index: Option<u64>) -> Option<StorageError> {
+pub(crate) fn reversion_error(conflict: u64, match_index: Option<u64>) -> Option<StorageError> {
     let acknowledged = match_index.filter(|index| conflict <= *index)?;
     Some(StorageError::Unusable(format!(
         "this node acknowledged the log up to index {acknowledged} but lacks entry {conflict}: \
@@ -52,8 +52,8 @@ mod tests {
     #[test]
     fn reversion_needs_a_missing_entry_acknowledged_in_this_term() {
         let known = MatchIndexes::default();
-        known.heartbeat(2, 5, Some(40));
-        let has_gone_back = |peer, term, conflict| reverted(conflict, known.of(peer, term)).is_some();
+        known.record_heartbeat(2, 5, Some(40));
+        let has_gone_back = |peer, term, conflict| reversion_error(conflict, known.get(peer, term)).is_some();
         assert!(has_gone_back(2, 5, 40) && has_gone_back(2, 5, 0));
         assert!(!has_gone_back(2, 5, 41) && !has_gone_back(2, 6, 40) && !has_gone_back(3, 5, 0));
     }

@@ -11,7 +11,7 @@ use openraft::{AsyncRuntime, ServerState};
 
 use super::Node;
 use crate::consensus::api::{ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError};
-use crate::consensus::health::leadership::{Leadership, last_answer};
+use crate::consensus::health::leadership::{Leadership, last_ack};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::raft::state_machine::committed_entry;
 use crate::consensus::types::{Member, TypeConfig};
@@ -61,7 +61,7 @@ where
         let deadline = TypeConfig::<RT>::now() + within;
         let leadership = self.leadership();
         let Some(term) = leadership.my_term() else { return Err(TransferError::NotLeader { leader: leadership.leader() }) };
-        let target = self.caught_up_voter(to, deadline).await?;
+        let target = self.wait_for_caught_up_voter(to, deadline).await?;
         let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| TransferError::Stopped(fatal.to_string());
         self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
         tracing::info!(event = "hand_over_begun", term, to = target, "leadership transfer started");
@@ -75,8 +75,8 @@ where
                 Some((leader, _)) if leader != me => return Ok(leader),
                 Some((_, new_term)) if new_term > term => return Err(TransferError::Deadline),
                 current => {
-                    let changed = leadership.other_than(current.map(|(leader, _)| leader));
-                    let until = deadline.min(TypeConfig::<RT>::now() + limits::WATCH_INTERVAL);
+                    let changed = leadership.wait_for_other_leader(current.map(|(leader, _)| leader));
+                    let until = deadline.min(TypeConfig::<RT>::now() + limits::RAFT_POLL_INTERVAL);
                     if let Ok(false) = TypeConfig::<RT>::timeout_at(until, changed).await {
                         return Err(TransferError::Stopped("consensus has stopped".into()));
                     }
@@ -90,7 +90,11 @@ where
 
     /// Waits until `to`, or any other voter, is nearly caught up. A transfer to a lagging node
     /// would stall all writes.
-    async fn caught_up_voter(&self, to: Option<u64>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, TransferError> {
+    async fn wait_for_caught_up_voter(
+        &self,
+        to: Option<u64>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<u64, TransferError> {
         let me = self.inner.settings.node_id;
         loop {
             let status = self.status();
@@ -102,34 +106,38 @@ where
             {
                 return Err(TransferError::NotEligible(to));
             }
-            if let Some(to) = self.successor(&status, |member| to.is_none_or(|to| member.node_id == to)) {
+            if let Some(to) = self.pick_transfer_target(&status, |member| to.is_none_or(|to| member.node_id == to)) {
                 return Ok(to);
             }
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(TransferError::Deadline);
             }
-            TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
+            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
     }
 
     /// On the leader: picks the best transfer target among the other voters that satisfy
     /// `is_wanted`, are reachable and are nearly caught up. Lag alone is not enough: in an idle
     /// cluster a dead node has none.
-    pub(crate) fn successor(&self, status: &NodeStatus, is_wanted: impl Fn(&MemberStatus) -> bool) -> Option<u64> {
+    pub(crate) fn pick_transfer_target(&self, status: &NodeStatus, is_wanted: impl Fn(&MemberStatus) -> bool) -> Option<u64> {
         let last = status.last_log_index.unwrap_or(0);
         let can_lead = |member: &&MemberStatus| {
             let is_near =
                 member.matched.is_some_and(|matched| last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX);
             member.voter && member.node_id != status.node_id && member.heard == Some(true) && is_near
         };
-        let answered = |member: &MemberStatus| last_answer(&self.inner.raft.metrics().borrow_watched(), member.node_id);
+        let answered = |member: &MemberStatus| last_ack(&self.inner.raft.metrics().borrow_watched(), member.node_id);
         let wanted = status.members.iter().filter(can_lead).filter(|member| is_wanted(member));
-        wanted.max_by_key(|member| (self.would_stay(member), member.matched, answered(member))).map(|member| member.node_id)
+        wanted
+            .max_by_key(|member| (self.would_keep_leadership(member), member.matched, answered(member)))
+            .map(|member| member.node_id)
     }
 
     /// Whether the member would keep leadership instead of transferring it again at once.
-    pub(crate) fn would_stay(&self, member: &MemberStatus) -> bool {
-        member.disk_low != Some(true) && member.ledger_differs.is_none() && !self.inner.draining.peer(member.node_id)
+    pub(crate) fn would_keep_leadership(&self, member: &MemberStatus) -> bool {
+        member.disk_low != Some(true)
+            && member.ledger_differs.is_none()
+            && !self.inner.draining.is_peer_draining(member.node_id)
     }
 
     /// Builds a snapshot of the currently applied state and returns its log index.

@@ -15,7 +15,7 @@ use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 
 use super::Node;
-use crate::consensus::health::draining::Draining;
+use crate::consensus::health::draining::DrainState;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
 use crate::limits;
@@ -44,18 +44,18 @@ where
     }
 
     /// Transfers leadership whenever this node is a drained leader. Runs until shutdown begins.
-    pub(crate) async fn hand_over_while_drained(self) {
-        let Draining { is_drained, is_stopping, .. } = &*self.inner.draining;
+    pub(crate) async fn transfer_leadership_while_drained(self) {
+        let DrainState { is_drained, is_stopping, .. } = &*self.inner.draining;
         while !is_stopping.load(Ordering::Relaxed) {
             if is_drained.load(Ordering::Relaxed)
-                && let Some(to) = self.successor(&self.status(), |member| self.would_stay(member))
+                && let Some(to) = self.pick_transfer_target(&self.status(), |member| self.would_keep_leadership(member))
             {
-                match self.transfer_leader(Some(to), limits::HAND_OVER_TRY_WITHIN).await {
+                match self.transfer_leader(Some(to), limits::TRANSFER_ATTEMPT_TIMEOUT).await {
                     Ok(leader) => tracing::info!(event = "leadership_handed_over", leader, "leadership transferred"),
                     Err(error) => tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed"),
                 }
             }
-            TypeConfig::<RT>::sleep(limits::DRAIN_LOOK_INTERVAL).await;
+            TypeConfig::<RT>::sleep(limits::DRAIN_POLL_INTERVAL).await;
         }
     }
 }

@@ -21,20 +21,20 @@ use tokio::sync::oneshot;
 
 use super::Node;
 use crate::consensus::api::{ReadError, RetryReason};
-use crate::consensus::members::{MemberChange, MemberError, MemberFacts, MemberPlan};
+use crate::consensus::members::{MemberChange, MemberError, MemberPlan, MembershipView};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{Batch, LogId, Member, TypeConfig};
 use crate::limits;
 use crate::proto::storage::MemberNode;
-use crate::storage::cluster::{ClusterCommand, ClusterRefusal, Joiner, Token, TokenId};
+use crate::storage::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
 use crate::storage::{CommandBatch, LedgerStore, LogStore};
 
 type Changes = ChangeMembers<u64, Member>;
 
 /// Guard that keeps other membership changes from starting on this node.
-struct Changing(Arc<AtomicBool>);
+struct ChangeGuard(Arc<AtomicBool>);
 
-impl Changing {
+impl ChangeGuard {
     fn begin(flag: &Arc<AtomicBool>) -> Result<Self, MemberError> {
         match flag.swap(true, Ordering::AcqRel) {
             true => Err(MemberError::InProgress("another request started it; retry when it has finished".to_owned())),
@@ -43,7 +43,7 @@ impl Changing {
     }
 }
 
-impl Drop for Changing {
+impl Drop for ChangeGuard {
     fn drop(&mut self) {
         self.0.store(false, Ordering::Release);
     }
@@ -71,13 +71,13 @@ where
     ) -> Result<MemberPlan, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         // A new leader has no responses or match indexes yet, so give the members time to respond.
-        let contact_deadline = deadline.min(TypeConfig::<RT>::now() + self.heard_within());
+        let contact_deadline = deadline.min(TypeConfig::<RT>::now() + self.reachable_within());
         let (plan, facts, at) = loop {
-            let (facts, at) = self.settled_members(deadline).await?;
+            let (facts, at) = self.wait_for_committed_membership(deadline).await?;
             match facts.plan(change) {
                 Ok(plan) => break (plan, facts, at),
-                Err(error) if error.may_be_for_want_of_news() && TypeConfig::<RT>::now() < contact_deadline => {
-                    TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
+                Err(error) if error.may_be_transient_after_election() && TypeConfig::<RT>::now() < contact_deadline => {
+                    TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
                 }
                 Err(error) => return Err(error),
             }
@@ -86,9 +86,9 @@ where
             return Ok(plan);
         }
         if !plan.after.voters.contains(&self.inner.settings.node_id) {
-            return Err(self.hand_over_to_one_that_stays(&plan, deadline).await);
+            return Err(self.transfer_to_remaining_voter(&plan, deadline).await);
         }
-        self.propose_members(steps(change, &plan, &facts), at, deadline).await?;
+        self.propose_members(raft_changes(change, &plan, &facts), at, deadline).await?;
         Ok(plan)
     }
 
@@ -104,7 +104,7 @@ where
         within: Duration,
     ) -> Result<Token, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        self.propose_to_cluster(ClusterCommand::IssueToken { token, secret, valid_for_ms }, deadline).await?;
+        self.propose_cluster_command(ClusterCommand::IssueToken { token, secret, valid_for_ms }, deadline).await?;
         match self.inner.ledger.meta().cluster.tokens.get(&token) {
             Some(issued) if issued.secret == secret => Ok(*issued),
             Some(_) => Err(ClusterRefusal::TokenUsed.into()),
@@ -121,19 +121,19 @@ where
         &self,
         token: TokenId,
         secret: &[u8],
-        joiner: Joiner,
+        joiner: JoinerId,
         addresses: MemberNode,
         within: Duration,
     ) -> Result<u64, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         // Apply everything that earlier leaders acknowledged before reading the tokens.
-        self.inner.reads.catch_up(deadline).await.map_err(|error| self.unread(&error))?;
+        self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
         let known = self.inner.ledger.meta().cluster.tokens.get(&token).copied();
         // blake3 compares in constant time. An unknown token and a wrong secret get the same error,
         // so that the caller learns nothing about either.
         let is_genuine = |token: &Token| blake3::Hash::from_bytes(token.secret) == blake3::hash(secret);
         known.filter(is_genuine).ok_or(ClusterRefusal::TokenUnknown)?;
-        let (facts, _) = self.settled_members(deadline).await?;
+        let (facts, _) = self.wait_for_committed_membership(deadline).await?;
         let learners = facts.members.len() - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
         if learners >= limits::LEARNERS_MAX && known.is_some_and(|token| token.admitted.is_none()) {
             let message =
@@ -141,12 +141,12 @@ where
             return Err(MemberError::Full(message));
         }
         if known.is_some_and(|token| token.admitted.is_none()) {
-            self.propose_to_cluster(ClusterCommand::AdmitNode { token, joiner }, deadline).await?;
+            self.propose_cluster_command(ClusterCommand::AdmitNode { token, joiner }, deadline).await?;
         }
-        let (facts, at) = self.settled_members(deadline).await?;
+        let (facts, at) = self.wait_for_committed_membership(deadline).await?;
         // Removing a node revokes its token, so read the token only once this membership is
         // applied.
-        self.until_applied(at, deadline).await?;
+        self.wait_until_applied(at, deadline).await?;
         let node_id = match self.inner.ledger.meta().cluster.tokens.get(&token).map(|token| token.admitted) {
             Some(Some(admitted)) if admitted.joiner == joiner => admitted.node_id,
             Some(Some(_)) => return Err(ClusterRefusal::TokenUsed.into()),
@@ -179,38 +179,41 @@ where
         meta.cluster.was_removed(node_id, meta.membership.as_ref())
     }
 
-    async fn until_applied(&self, at: Option<LogId>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
+    async fn wait_until_applied(&self, at: Option<LogId>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
         let is_applied = || self.inner.ledger.meta().applied.map(|applied| applied.index) >= at.map(|at| at.index);
         while !is_applied() {
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(MemberError::Deadline);
             }
-            TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
+            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
         Ok(())
     }
 
     /// A member that responded within this time counts as reachable.
-    fn heard_within(&self) -> Duration {
-        limits::MEMBER_HEARD_WITHIN.max(2 * self.inner.settings.election_timeout_max)
+    fn reachable_within(&self) -> Duration {
+        limits::MEMBER_CONTACT_TIMEOUT.max(2 * self.inner.settings.election_timeout_max)
     }
 
     /// Waits for a committed membership to plan against, and returns it with its log id.
-    async fn settled_members(&self, deadline: InstantOf<TypeConfig<RT>>) -> Result<(MemberFacts, Option<LogId>), MemberError> {
+    async fn wait_for_committed_membership(
+        &self,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<(MembershipView, Option<LogId>), MemberError> {
         loop {
-            if let Some(settled) = self.members_if_settled()? {
+            if let Some(settled) = self.committed_membership()? {
                 return Ok(settled);
             }
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(MemberError::InProgress("the previous change is not committed yet".to_owned()));
             }
-            TypeConfig::<RT>::sleep(limits::WATCH_INTERVAL).await;
+            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
     }
 
-    fn members_if_settled(&self) -> Result<Option<(MemberFacts, Option<LogId>)>, MemberError> {
+    fn committed_membership(&self) -> Result<Option<(MembershipView, Option<LogId>)>, MemberError> {
         let me = self.inner.settings.node_id;
-        let heard_within = self.heard_within();
+        let heard_within = self.reachable_within();
         let next_node_id = {
             let meta = self.inner.ledger.meta();
             meta.cluster.next_node_id(meta.membership.as_ref())
@@ -236,23 +239,24 @@ where
         let matched = metrics.replication.iter().flatten();
         let lag = matched
             .map(|(node_id, matched)| (*node_id, next.saturating_sub(matched.as_ref().map_or(0, |matched| matched.index + 1))));
-        let facts = MemberFacts {
+        let facts = MembershipView {
             voter_sets: membership.get_joint_config().clone(),
             members,
-            heard: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
-            diverged: self.inner.ledgers.diverged(),
+            reachable: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
+            diverged: self.inner.divergence.diverged(),
             lag: lag.collect(),
             next_node_id,
         };
         Ok(Some((facts, at)))
     }
 
-    async fn hand_over_to_one_that_stays(&self, plan: &MemberPlan, deadline: InstantOf<TypeConfig<RT>>) -> MemberError {
+    async fn transfer_to_remaining_voter(&self, plan: &MemberPlan, deadline: InstantOf<TypeConfig<RT>>) -> MemberError {
         let me = self.inner.settings.node_id;
         let status = self.status();
         let stays = |node_id: u64| plan.after.heard.contains(&node_id) && plan.before.voters.contains(&node_id);
         let candidates = status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
-        let Some(to) = candidates.max_by_key(|member| (self.would_stay(member), member.matched)).map(|member| member.node_id)
+        let Some(to) =
+            candidates.max_by_key(|member| (self.would_keep_leadership(member), member.matched)).map(|member| member.node_id)
         else {
             return MemberError::QuorumAtRisk(format!(
                 "{} leaves no current voter that could take over leadership: {}",
@@ -260,7 +264,7 @@ where
             ));
         };
         let within = deadline.saturating_duration_since(TypeConfig::<RT>::now());
-        match self.transfer_leader(Some(to), within.min(limits::HAND_OVER_TRY_WITHIN)).await {
+        match self.transfer_leader(Some(to), within.min(limits::TRANSFER_ATTEMPT_TIMEOUT)).await {
             Ok(leader) => MemberError::NotLeader { leader: Some(leader) },
             Err(crate::consensus::api::TransferError::Stopped(reason)) => MemberError::Stopped(reason),
             // The membership is unchanged, but the leader may have changed.
@@ -276,7 +280,7 @@ where
         at: Option<LogId>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(), MemberError> {
-        let changing = Changing::begin(&self.inner.changing_members)?;
+        let changing = ChangeGuard::begin(&self.inner.changing_members)?;
         let raft = self.inner.raft.clone();
         let (done, is_done) = oneshot::channel();
         tracing::info!(event = "membership_changes", changes = %changes, "membership change started");
@@ -285,7 +289,7 @@ where
             // `false`: a removed voter is not retained as a learner.
             let changed = raft.change_membership_if(changes, false, [only_if]).await;
             drop(changing);
-            let _ = done.send(changed.map(drop).map_err(|error| unchanged::<RT>(&error)));
+            let _ = done.send(changed.map(drop).map_err(|error| member_error_from_raft::<RT>(&error)));
         }));
         match TypeConfig::<RT>::timeout_at(deadline, is_done).await {
             Ok(Ok(changed)) => changed,
@@ -295,7 +299,7 @@ where
     }
 
     /// Proposes a cluster command and waits until it is applied on this node.
-    async fn propose_to_cluster(
+    async fn propose_cluster_command(
         &self,
         command: ClusterCommand,
         deadline: InstantOf<TypeConfig<RT>>,
@@ -306,7 +310,7 @@ where
         let (responder, outcome) = OneshotResponder::new_pair();
         let proposed = self.inner.raft.client_write_ff(batch, Some(responder)).await;
         proposed.map_err(|fatal| MemberError::Stopped(fatal.to_string()))?;
-        let lost = leadership.lost(self.inner.settings.node_id, term);
+        let lost = leadership.wait_until_lost(self.inner.settings.node_id, term);
         match TypeConfig::<RT>::timeout_at(deadline, TypeConfig::<RT>::select2(outcome, lost)).await {
             Ok(Select2::First(Ok(Ok(_)))) => Ok(()),
             Ok(Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_))))) => Err(MemberError::NotLeader { leader: None }),
@@ -316,7 +320,7 @@ where
         }
     }
 
-    fn unread(&self, error: &ReadError) -> MemberError {
+    fn member_error_from_read(&self, error: &ReadError) -> MemberError {
         match error {
             ReadError::Stopped(reason) => MemberError::Stopped(reason.clone()),
             ReadError::Retry { reason: RetryReason::NotInTime, .. } => MemberError::Deadline,
@@ -327,7 +331,7 @@ where
 
 /// Translates a plan into openraft's changes. For a change that has already started, an empty one
 /// completes the joint configuration.
-fn steps(change: MemberChange, plan: &MemberPlan, facts: &MemberFacts) -> Changes {
+fn raft_changes(change: MemberChange, plan: &MemberPlan, facts: &MembershipView) -> Changes {
     if plan.is_begun {
         return ChangeMembers::AddVoterIds([].into());
     }
@@ -341,7 +345,9 @@ fn steps(change: MemberChange, plan: &MemberPlan, facts: &MemberFacts) -> Change
     ChangeMembers::Batch(promote.into_iter().chain(remove).collect())
 }
 
-fn unchanged<RT: AsyncRuntime>(error: &RaftError<TypeConfig<RT>, ClientWriteError<TypeConfig<RT>>>) -> MemberError {
+fn member_error_from_raft<RT: AsyncRuntime>(
+    error: &RaftError<TypeConfig<RT>, ClientWriteError<TypeConfig<RT>>>,
+) -> MemberError {
     match error {
         RaftError::Fatal(fatal) => MemberError::Stopped(fatal.to_string()),
         RaftError::APIError(ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(progress))) => {

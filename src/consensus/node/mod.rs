@@ -20,11 +20,11 @@ use tokio::sync::Semaphore;
 
 use super::admission;
 use super::api::{Clock, Consistency, NodeSettings, Read, ReadError, RetryReason, StartError, SubmitError, Submitted};
-use super::health::cluster_clock::AgreedTime;
-use super::health::disk_space::LowDisks;
-use super::health::draining::Draining;
-use super::health::isolation::CutOff;
-use super::health::leadership::LeaderHeard;
+use super::health::cluster_clock::ClusterClock;
+use super::health::disk_space::LowDiskState;
+use super::health::draining::DrainState;
+use super::health::isolation::IsolationDetector;
+use super::health::leadership::LeaderContact;
 use super::metrics::Metrics;
 use super::peer_link::{PeerLink, Peers};
 #[cfg(feature = "planted-bugs")]
@@ -32,18 +32,18 @@ use super::planted::local_refund;
 use super::proposer::Proposer;
 use super::proposer::priority_queue::StreamOrder;
 use super::proposer::raft_target::RaftTarget;
-use super::proposer::request::Sender;
+use super::proposer::request::Origin;
 use super::raft::config::raft_config;
 use super::raft::log_store::RaftLog;
-use super::raft::network::{Heard, Links, NetworkFactory};
+use super::raft::network::{Links, NetworkFactory, PeerHealth};
 use super::raft::state_machine::StateMachine;
-use super::read_index::Reads;
+use super::read_index::ReadIndexer;
 use super::types::TypeConfig;
 use crate::domain::Command;
 use crate::limits;
 use crate::planted::{self, Bug};
 use crate::storage::{LedgerMeta, LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
-use tasks::divergence::{self, Ledgers};
+use tasks::divergence::{self, DivergenceState};
 use tasks::{disk_floor, disk_stall, expiry};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
@@ -65,16 +65,16 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) ledger: S,
     pub(super) metrics: Arc<Metrics>,
     pub(super) proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
-    pub(super) reads: Arc<Reads<RT, S, P>>,
-    pub(super) leader_contact: Arc<LeaderHeard<RT>>,
-    pub(super) time: Arc<AgreedTime<RT>>,
-    pub(super) low_disks: Arc<LowDisks>,
+    pub(super) reads: Arc<ReadIndexer<RT, S, P>>,
+    pub(super) leader_contact: Arc<LeaderContact<RT>>,
+    pub(super) time: Arc<ClusterClock<RT>>,
+    pub(super) low_disks: Arc<LowDiskState>,
     pub(super) links: Arc<Links<P>>,
-    pub(super) ledgers: Ledgers,
-    pub(super) isolation: Arc<CutOff<RT>>,
+    pub(super) divergence: DivergenceState,
+    pub(super) isolation: Arc<IsolationDetector<RT>>,
     /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
-    pub(super) draining: Arc<Draining>,
+    pub(super) draining: Arc<DrainState>,
     pub(super) stopped: Arc<AtomicBool>,
 }
 
@@ -147,25 +147,25 @@ where
     ) -> Result<Self, StartError> {
         let (log, _) = RaftLog::open(log).await?;
         check_no_gap(&log, &ledger)?;
-        cover_purged(&log, &ledger).await?;
+        ensure_snapshot_covers_purged_log(&log, &ledger).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
-        let time = Arc::new(AgreedTime::new(clock));
-        let heard = Arc::new(Heard::new(time.clone()));
+        let time = Arc::new(ClusterClock::new(clock));
+        let heard = Arc::new(PeerHealth::new(time.clone()));
         let network = NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone() };
         let raft = Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine).await;
         let raft = raft.map_err(|fatal| match log.failure().get() {
             Some(error) => StartError::Storage(error),
             None => StartError::Consensus(fatal.to_string()),
         })?;
-        time.follow(raft.server_metrics());
-        heard.unanswered.follow(raft.server_metrics());
+        time.track_membership(raft.server_metrics());
+        heard.silence.track_membership(raft.server_metrics());
         let target = RaftTarget {
             raft: raft.clone(),
             links: links.clone(),
             time: time.clone(),
-            last_stamp: AtomicU64::new(0),
+            last_timestamp: AtomicU64::new(0),
             lease: settings.election_timeout_max,
             #[cfg(feature = "planted-bugs")]
             ledger: ledger.clone(),
@@ -174,11 +174,11 @@ where
         };
         let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
         let proposer = Proposer::start(target, metrics.clone(), read_permits.clone(), settings.entries_in_flight_max);
-        let reads = Reads::new(raft.clone(), links.clone(), metrics.clone(), applied_end, read_permits);
+        let reads = ReadIndexer::new(raft.clone(), links.clone(), metrics.clone(), applied_end, read_permits);
         let stopped = Arc::new(AtomicBool::new(false));
-        let leader_contact = Arc::<LeaderHeard<RT>>::default();
-        let isolation = Arc::new(CutOff::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
-        drop(TypeConfig::<RT>::spawn(links.clone().follow::<RT>(raft.server_metrics())));
+        let leader_contact = Arc::<LeaderContact<RT>>::default();
+        let isolation = Arc::new(IsolationDetector::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
+        drop(TypeConfig::<RT>::spawn(links.clone().prune_removed_members::<RT>(raft.server_metrics())));
         let inner = Inner {
             settings,
             raft,
@@ -191,19 +191,19 @@ where
             time,
             low_disks: heard.low_disks.clone(),
             links,
-            ledgers: Ledgers::default(),
+            divergence: DivergenceState::default(),
             isolation,
             changing_members: Arc::default(),
             draining: heard.draining.clone(),
             stopped,
         };
         let node = Self { inner: Arc::new(inner) };
-        node.keep_watch();
+        node.spawn_background_tasks();
         Ok(node)
     }
 
     /// Spawns the background tasks, which run until the node stops.
-    fn keep_watch(&self) {
+    fn spawn_background_tasks(&self) {
         let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, isolation, .. } = &*self.inner;
         let stopped = || self.inner.stopped.clone();
         drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
@@ -216,7 +216,7 @@ where
         let floor_watch = disk_floor::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
         drop(TypeConfig::<RT>::spawn(floor_watch));
         drop(TypeConfig::<RT>::spawn(abort_when_isolated(isolation.clone(), proposer.clone(), reads.clone(), stopped())));
-        drop(TypeConfig::<RT>::spawn(self.clone().hand_over_while_drained()));
+        drop(TypeConfig::<RT>::spawn(self.clone().transfer_leadership_while_drained()));
         // With a planted bug, leave divergence for the drill and simulation checkers to find.
         if planted::chosen().is_none() {
             drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
@@ -230,7 +230,7 @@ where
     /// # Errors
     /// See [`SubmitError`]; the variant says whether the commands may have taken effect.
     pub async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
-        self.submit_from(Sender::Caller, commands, within).await
+        self.submit_from(Origin::Unary, commands, within).await
     }
 
     /// Like [`Self::submit`], for a batch from a stream. The admitted batches of a stream take
@@ -245,12 +245,12 @@ where
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        self.submit_from(Sender::Stream(stream), commands, within).await
+        self.submit_from(Origin::Stream(stream), commands, within).await
     }
 
     async fn submit_from(
         &self,
-        sender: Sender<'_>,
+        sender: Origin<'_>,
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, SubmitError> {
@@ -258,22 +258,23 @@ where
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
-        if self.inner.isolation.is_so() {
+        if self.inner.isolation.is_isolated() {
             self.inner.metrics.submits_retry.add(1);
             return Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
         }
         if admission::is_new_work(&commands) && self.refuses_new_orders() {
             self.inner.metrics.submits_retry.add(1);
             self.inner.metrics.refused_disk_low.add(1);
-            let leader = self.leadership().worth_asking(RetryReason::DiskLow);
+            let leader = self.leadership().leader_hint(RetryReason::DiskLow);
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
         let called_at = TypeConfig::<RT>::now();
         #[cfg(feature = "planted-bugs")]
-        let refunds = Bug::RefundOutsideLog.is_active().then(|| local_refund::due_here(&self.inner.ledger.view(), &commands));
+        let refunds =
+            Bug::RefundOutsideLog.is_active().then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;
         #[cfg(feature = "planted-bugs")]
-        let submitted = local_refund::told_in(submitted, refunds.unwrap_or_default());
+        let submitted = local_refund::override_replies(submitted, refunds.unwrap_or_default());
         self.inner.metrics.answered(&submitted.replies, called_at.elapsed());
         Ok(submitted)
     }
@@ -288,7 +289,7 @@ where
             return Err(ReadError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
         }
         if consistency == Consistency::Linearizable {
-            if self.inner.isolation.is_so() {
+            if self.inner.isolation.is_isolated() {
                 self.inner.metrics.reads_retry.add(1);
                 return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
             }
@@ -343,20 +344,20 @@ where
 
     /// Sets whether free disk space is below the floor. Peers learn it from the next responses.
     pub fn set_disk_low(&self, is_low: bool) {
-        self.inner.low_disks.set_own(is_low);
+        self.inner.low_disks.set_local_low(is_low);
     }
 
     /// Whether the current leader rejects new orders, as far as this node knows.
     #[must_use]
     pub fn refuses_new_orders(&self) -> bool {
-        let refused_in = self.inner.low_disks.refused_in();
+        let refused_in = self.inner.low_disks.rejecting_term();
         refused_in.is_some_and(|refused_in| self.leadership().current().is_some_and(|(_, term)| term == refused_in))
     }
 
     /// Whether this node's ledger differs from the majority's. It then serves no requests.
     #[must_use]
     pub fn ledger_differs(&self) -> bool {
-        self.inner.ledgers.differs(self.inner.settings.node_id).is_some()
+        self.inner.divergence.diverged_at(self.inner.settings.node_id).is_some()
     }
 
     fn other_leader(&self) -> Option<u64> {
@@ -382,7 +383,7 @@ where
 
 /// Fails if the log was purged past the ledger. openraft would silently skip the gap.
 fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
-    let next = end(&ledger.meta()).max(snapshot_end(ledger));
+    let next = applied_end_of(&ledger.meta()).max(snapshot_end(ledger));
     let first = log.first_index();
     if next < first {
         return Err(StorageError::Unusable(format!("the ledger needs log entry {next}, the log starts at {first}")));
@@ -396,8 +397,11 @@ fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Re
 /// crash causes this when the ledger kept entries that the log lost (applies may run ahead of the
 /// local log sync), or when it falls between switching to an installed snapshot and adopting it.
 /// openraft then restarts the log after the ledger's position, but accepts any snapshot.
-async fn cover_purged<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
-    let applied = end(&ledger.meta());
+async fn ensure_snapshot_covers_purged_log<L: LogStore, S: LedgerStore>(
+    log: &RaftLog<L>,
+    ledger: &S,
+) -> Result<(), StorageError> {
+    let applied = applied_end_of(&ledger.meta());
     let log_will_begin = if applied > log.next_index() { applied } else { log.first_index() };
     if snapshot_end(ledger) < log_will_begin {
         ledger.build_snapshot().await?;
@@ -406,24 +410,24 @@ async fn cover_purged<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S)
 }
 
 /// The index after the last applied entry.
-fn end(meta: &LedgerMeta) -> u64 {
+fn applied_end_of(meta: &LedgerMeta) -> u64 {
     meta.applied.map_or(0, |applied| applied.index + 1)
 }
 
 fn snapshot_end<S: LedgerStore>(ledger: &S) -> u64 {
-    ledger.current_snapshot().map_or(0, |(meta, _)| end(&meta))
+    ledger.current_snapshot().map_or(0, |(meta, _)| applied_end_of(&meta))
 }
 
 /// Aborts waiting writes and reads while this node is isolated.
 async fn abort_when_isolated<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
-    isolation: Arc<CutOff<RT>>,
+    isolation: Arc<IsolationDetector<RT>>,
     proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
-    reads: Arc<Reads<RT, S, P>>,
+    reads: Arc<ReadIndexer<RT, S, P>>,
     stopped: Arc<AtomicBool>,
 ) where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let is_waited_for = || proposer.is_waited_for() || reads.is_waited_for();
+    let is_waited_for = || proposer.has_waiters() || reads.has_waiters();
     let abort_waiters = || {
         proposer.abort_waiters();
         reads.abort_waiters();

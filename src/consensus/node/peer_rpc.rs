@@ -15,9 +15,9 @@ use parking_lot::Mutex;
 
 use super::Node;
 use crate::consensus::api::{PeerError, RetryReason, SubmitError};
-use crate::consensus::health::log_reversion::reverted;
+use crate::consensus::health::log_reversion::reversion_error;
 use crate::consensus::peer_link::{PeerLink, Peers};
-use crate::consensus::proposer::request::Sender;
+use crate::consensus::proposer::request::Origin;
 use crate::consensus::read_index::RoundError;
 use crate::consensus::types::codec::{self, WireError};
 use crate::consensus::types::wire;
@@ -68,7 +68,7 @@ where
             let refuses_new_orders = request.refuses_new_orders;
             let request = wire::append_from_wire::<RT>(request);
             if let Ok(request) = &request {
-                told.told(request.vote.leader_id.term, refuses_new_orders);
+                told.record_decision(request.vote.leader_id.term, refuses_new_orders);
             }
             std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
         });
@@ -78,18 +78,23 @@ where
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
                 if let Err(StreamAppendError::Conflict(lacked)) = &result
-                    && let Some(error) = reverted(lacked.index, match_index.get().copied().flatten())
+                    && let Some(error) = reversion_error(lacked.index, match_index.get().copied().flatten())
                 {
-                    let (why, raft) = (failure.keep(error), raft.clone());
+                    let (why, raft) = (failure.record(error), raft.clone());
                     drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
                     return Err(PeerError::Stopped(why.to_string()));
                 }
                 // Record contact on the response, not on arrival: appends also arrive at a node
                 // whose disk is stalled and that therefore cannot follow.
                 if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
-                    heard.now(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
+                    heard.record(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
-                Ok(wire::append_result_to_wire(&result, time.own_ms(), low_disks.is_local_low(), draining.own()))
+                Ok(wire::append_result_to_wire(
+                    &result,
+                    time.local_ms(),
+                    low_disks.is_local_low(),
+                    draining.is_local_draining(),
+                ))
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });
@@ -104,7 +109,7 @@ where
         let response = self.inner.raft.vote(wire::vote_request_from_wire(request)?).await;
         Ok(wire::vote_response_to_wire(
             &response.map_err(stopped)?,
-            self.inner.time.own_ms(),
+            self.inner.time.local_ms(),
             self.inner.low_disks.is_local_low(),
         ))
     }
@@ -115,7 +120,7 @@ where
         let response = self.inner.raft.pre_vote(wire::vote_request_from_wire(request)?).await;
         Ok(wire::vote_response_to_wire(
             &response.map_err(stopped)?,
-            self.inner.time.own_ms(),
+            self.inner.time.local_ms(),
             self.inner.low_disks.is_local_low(),
         ))
     }
@@ -168,7 +173,7 @@ where
             // The replies would come from a diverged ledger. Another node will be the leader soon.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
-        let result = match self.inner.proposer.submit(commands, within, Sender::Peer).await {
+        let result = match self.inner.proposer.submit(commands, within, Origin::Peer).await {
             Ok(submitted) => propose_response::Result::Proposed(Proposed {
                 term: submitted.term,
                 replies: submitted.replies.iter().map(reply_to_proto).collect(),
@@ -188,7 +193,7 @@ where
     /// See [`PeerError`].
     pub async fn on_read_index(&self, _request: ReadIndexRequest, within: Duration) -> Result<ReadIndexResponse, PeerError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        let result = match self.inner.reads.index_here(deadline).await {
+        let result = match self.inner.reads.local_read_index(deadline).await {
             Ok(index) => read_index_response::Result::LogIndex(index),
             Err(RoundError::NotLeader) => read_index_response::Result::NotLeader(NotLeader { leader_id: 0 }),
             Err(RoundError::Failed(reason)) => return Err(PeerError::Refused(reason.to_string())),

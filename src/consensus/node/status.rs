@@ -9,7 +9,7 @@ use openraft::{AsyncRuntime, ServerState};
 
 use super::Node;
 use crate::consensus::api::{MemberStatus, NodeStatus, Role};
-use crate::consensus::health::leadership::{has_answered, hears_a_majority};
+use crate::consensus::health::leadership::{has_quorum_contact, has_recent_ack};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
 use crate::consensus::types::wire;
@@ -46,13 +46,13 @@ where
             client_address: member.client_address.clone(),
             voter: voters.contains(node_id),
             matched: matched(*node_id),
-            heard: leads.then(|| *node_id == metrics.id || has_answered(&metrics, *node_id, heard_within)),
+            heard: leads.then(|| *node_id == metrics.id || has_recent_ack(&metrics, *node_id, heard_within)),
             clock_ahead_ms: clocks.get(node_id).copied(),
             disk_low: leads.then(|| match *node_id == metrics.id {
                 true => self.inner.low_disks.is_local_low(),
-                false => self.inner.low_disks.peer(*node_id),
+                false => self.inner.low_disks.is_peer_low(*node_id),
             }),
-            ledger_differs: self.inner.ledgers.differs(*node_id),
+            ledger_differs: self.inner.divergence.diverged_at(*node_id),
         });
         let term = metrics.vote.leader_id.term;
         NodeStatus {
@@ -62,7 +62,7 @@ where
             // Term 0 is openraft's placeholder before the first vote.
             voted_for: (term > 0).then_some(metrics.vote.leader_id.voted_for),
             leader: metrics.current_leader,
-            hears_leader: self.hears_leader_of(&metrics),
+            hears_leader: self.has_leader_contact(&metrics),
             last_log_index: metrics.last_log_index.max(last.map(|last| last.index)),
             // After a restart openraft knows more than the log store: applied entries are
             // committed.
@@ -76,10 +76,10 @@ where
             joint: membership.get_joint_config().len() > 1,
             removed: ledger.cluster.was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
             initialized,
-            draining: self.inner.draining.own(),
+            draining: self.inner.draining.is_local_draining(),
             disk_low: self.inner.low_disks.is_local_low(),
             refuses_new_orders: self.refuses_new_orders(),
-            ledgers_disagree: self.inner.ledgers.is_undecided(),
+            ledgers_disagree: self.inner.divergence.is_undecided(),
             fatal: fatal(&metrics),
         }
     }
@@ -88,7 +88,7 @@ where
     /// timeout. Without a quorum no other node can take over.
     #[must_use]
     pub fn hears_a_majority(&self) -> bool {
-        hears_a_majority(&self.inner.raft.metrics().borrow_watched(), self.inner.settings.election_timeout_max)
+        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), self.inner.settings.election_timeout_max)
     }
 
     /// Whether this node is in contact with a working leader.
@@ -98,16 +98,16 @@ where
     /// an election. After a partition, its hold-down must also have ended.
     #[must_use]
     pub fn hears_leader(&self) -> bool {
-        self.hears_leader_of(&self.inner.raft.metrics().borrow_watched())
+        self.has_leader_contact(&self.inner.raft.metrics().borrow_watched())
     }
 
-    fn hears_leader_of(&self, metrics: &RaftMetrics<TypeConfig<RT>>) -> bool {
+    fn has_leader_contact(&self, metrics: &RaftMetrics<TypeConfig<RT>>) -> bool {
         let election_timeout_max = self.inner.settings.election_timeout_max;
         match metrics.current_leader {
             None => false,
-            Some(leader) if leader == metrics.id => hears_a_majority(metrics, election_timeout_max),
+            Some(leader) if leader == metrics.id => has_quorum_contact(metrics, election_timeout_max),
             // The leader's lease plus the maximum election timeout.
-            Some(_) => self.inner.leader_contact.within(2 * election_timeout_max) && !self.inner.isolation.is_held_down(),
+            Some(_) => self.inner.leader_contact.is_within(2 * election_timeout_max) && !self.inner.isolation.is_held_down(),
         }
     }
 
@@ -121,7 +121,7 @@ where
             return 0;
         }
         let within = self.inner.settings.election_timeout_max;
-        let is_heard = |voter: &u64| *voter == self.inner.settings.node_id || has_answered(&metrics, *voter, within);
+        let is_heard = |voter: &u64| *voter == self.inner.settings.node_id || has_recent_ack(&metrics, *voter, within);
         metrics.membership_config.membership().voter_ids().filter(|voter| !is_heard(voter)).count()
     }
 }

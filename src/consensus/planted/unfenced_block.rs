@@ -23,7 +23,7 @@ struct Block {
 
 impl Blocks {
     /// Replaces the numbers that the ledger issued with numbers from the block.
-    pub(crate) fn hand_out(&self, term: u64, mut replies: Vec<Reply>) -> Vec<Reply> {
+    pub(crate) fn allocate(&self, term: u64, mut replies: Vec<Reply>) -> Vec<Reply> {
         let mut blocks = self.0.lock();
         for reply in replies.iter_mut().filter(|reply| !reply.replayed) {
             let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = &mut reply.outcome else { continue };

@@ -7,39 +7,39 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant};
 
-use super::in_flight::{Flight, Flights, Under};
-use super::priority_queue::{Lines, StreamOrder, Turn};
-use super::request::{Call, Formed};
+use super::in_flight::{InFlightBatch, InFlightBatches, LeaderTerm};
+use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
+use super::request::{Request, RequestBatch};
 use crate::consensus::api::RetryReason;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
 
-pub(crate) struct Queue<RT: AsyncRuntime> {
-    pub(crate) lanes: Lines<RT>,
-    pub(crate) in_flight_batches: Flights,
+pub(crate) struct Batcher<RT: AsyncRuntime> {
+    pub(crate) lanes: PriorityQueue<RT>,
+    pub(crate) in_flight_batches: InFlightBatches,
     /// Back-off after a failed attempt, so that it is not retried in a tight loop.
     pub(crate) paused_until: Option<InstantOf<TypeConfig<RT>>>,
     /// When expired requests were last removed.
     pub(crate) swept_at: Option<InstantOf<TypeConfig<RT>>>,
     /// Why the last attempt had no effect, if so, and the leader and term that it was made under.
-    pub(crate) last_failure: Option<(RetryReason, Under)>,
+    pub(crate) last_failure: Option<(RetryReason, LeaderTerm)>,
     pub(crate) stopped: Option<String>,
 }
 
 /// Requests dequeued in one pass.
-pub(crate) struct Taken<RT: AsyncRuntime> {
-    pub(crate) batch: Formed<RT>,
+pub(crate) struct Dequeued<RT: AsyncRuntime> {
+    pub(crate) batch: RequestBatch<RT>,
     /// `None` if there was nothing to propose, or the in-flight limit is reached.
-    pub(crate) in_flight: Option<Flight>,
+    pub(crate) in_flight: Option<InFlightBatch>,
     /// Requests whose deadline had passed.
-    pub(crate) expired: Vec<Call<RT>>,
+    pub(crate) expired: Vec<Request<RT>>,
 }
 
-impl<RT: AsyncRuntime> Queue<RT> {
+impl<RT: AsyncRuntime> Batcher<RT> {
     pub(crate) fn new() -> Self {
         Self {
-            lanes: Lines::new(),
-            in_flight_batches: Flights::default(),
+            lanes: PriorityQueue::new(),
+            in_flight_batches: InFlightBatches::default(),
             paused_until: None,
             swept_at: None,
             last_failure: None,
@@ -51,16 +51,16 @@ impl<RT: AsyncRuntime> Queue<RT> {
     ///
     /// # Errors
     /// The reason why the request is rejected.
-    pub(crate) fn let_in(
+    pub(crate) fn admit(
         &mut self,
-        request: Call<RT>,
+        request: Request<RT>,
         stream: Option<&StreamOrder>,
         reads_are_shed: bool,
     ) -> Result<(), RetryReason> {
         if self.stopped.is_some() {
             return Err(RetryReason::Draining);
         }
-        let is_shed = request.class.is_below_reads() && reads_are_shed;
+        let is_shed = request.class.is_shed_with_reads() && reads_are_shed;
         if is_shed || self.lanes.commands() >= request.class.queue_commands_max() {
             return Err(RetryReason::Overloaded);
         }
@@ -70,29 +70,30 @@ impl<RT: AsyncRuntime> Queue<RT> {
 
     /// Dequeues the next batch for the given leader; `is_local` says that it is this node. `waited`
     /// is called with each request's queueing time.
-    pub(crate) fn take(
+    pub(crate) fn next_batch(
         &mut self,
-        leader_term: Under,
+        leader_term: LeaderTerm,
         is_local: bool,
         entries_in_flight_max: usize,
         waited: impl Fn(Duration),
-    ) -> Taken<RT> {
+    ) -> Dequeued<RT> {
         let now = TypeConfig::<RT>::now();
-        let mut taken = Taken { batch: Formed { requests: Vec::new(), commands: 0 }, in_flight: None, expired: Vec::new() };
+        let mut taken =
+            Dequeued { batch: RequestBatch { requests: Vec::new(), commands: 0 }, in_flight: None, expired: Vec::new() };
         if self.paused_until.is_some_and(|until| until > now) {
             return taken;
         }
         let batch = &mut taken.batch;
-        let mut eligible = self.in_flight_batches.eligible(leader_term, is_local, entries_in_flight_max);
-        let fits = |batch: &Formed<RT>, request: &Call<RT>| {
+        let mut eligible = self.in_flight_batches.eligibility(leader_term, is_local, entries_in_flight_max);
+        let fits = |batch: &RequestBatch<RT>, request: &Request<RT>| {
             batch.requests.is_empty() || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
         };
-        while let Some(request) = self.lanes.next(eligible, |request| fits(batch, request)) {
+        while let Some(request) = self.lanes.pop_eligible(eligible, |request| fits(batch, request)) {
             if request.deadline <= now {
                 taken.expired.push(request);
                 continue;
             }
-            if !request.progress.propose() {
+            if !request.progress.mark_proposed() {
                 continue;
             }
             waited(now.saturating_duration_since(request.queued_at));
@@ -102,10 +103,11 @@ impl<RT: AsyncRuntime> Queue<RT> {
             batch.commands += request.count;
             batch.requests.push(request);
         }
-        batch.requests.iter_mut().filter_map(|request| request.slot.as_mut()).for_each(Turn::leave);
+        batch.requests.iter_mut().filter_map(|request| request.slot.as_mut()).for_each(StreamSlot::mark_in_flight);
         if let Some(first) = batch.requests.first() {
-            let in_flight = Flight { leader_term, is_local, lane: first.lane(), of_streams: batch.is_of_streams() };
-            self.in_flight_batches.take_off(in_flight);
+            let in_flight =
+                InFlightBatch { leader_term, is_local, lane: first.lane(), has_stream_requests: batch.has_stream_requests() };
+            self.in_flight_batches.start(in_flight);
             taken.in_flight = Some(in_flight);
         }
         taken

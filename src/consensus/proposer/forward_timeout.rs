@@ -13,7 +13,7 @@ use crate::limits;
 
 /// The timeout of one lane. Lanes differ in latency, because the leader also serves by priority.
 #[derive(Debug, Default)]
-pub(crate) struct AnswerTime(Mutex<Estimate>);
+pub(crate) struct ForwardTimeout(Mutex<Estimate>);
 
 #[derive(Debug, Default, Clone, Copy)]
 struct Estimate {
@@ -24,7 +24,7 @@ struct Estimate {
     doublings: u32,
 }
 
-impl AnswerTime {
+impl ForwardTimeout {
     fn estimate(&self) -> MutexGuard<'_, Estimate> {
         self.0.lock()
     }
@@ -34,7 +34,7 @@ impl AnswerTime {
         self.estimate().timeout()
     }
 
-    pub(crate) fn answered(&self, took: Duration) {
+    pub(crate) fn record_response(&self, took: Duration) {
         let mut estimate = self.estimate();
         let (smoothed, variation) = match estimate.smoothed {
             None => (took, took / 2),
@@ -45,7 +45,7 @@ impl AnswerTime {
 
     /// Records that a batch sent with `timeout` timed out. Batches that were sent with the same
     /// timeout double it only once.
-    pub(crate) fn unanswered(&self, timeout: Duration) {
+    pub(crate) fn record_timeout(&self, timeout: Duration) {
         let mut estimate = self.estimate();
         if timeout == estimate.timeout() && timeout < limits::CALL_DEADLINE_MAX {
             estimate.doublings += 1;
@@ -56,7 +56,7 @@ impl AnswerTime {
 impl Estimate {
     fn timeout(&self) -> Duration {
         let usual = self.smoothed.unwrap_or_default() + self.variation * 4;
-        usual.max(limits::FORWARD_ANSWER_WITHIN) * 2_u32.pow(self.doublings)
+        usual.max(limits::FORWARD_TIMEOUT_MIN) * 2_u32.pow(self.doublings)
     }
 }
 
@@ -64,33 +64,33 @@ impl Estimate {
 mod tests {
     use super::*;
 
-    const LEAST: Duration = limits::FORWARD_ANSWER_WITHIN;
+    const LEAST: Duration = limits::FORWARD_TIMEOUT_MIN;
 
     #[test]
     fn fast_leader_gets_the_minimum_timeout() {
-        let time = AnswerTime::default();
+        let time = ForwardTimeout::default();
         assert_eq!(time.timeout(), LEAST, "no samples yet");
-        time.answered(Duration::from_millis(3));
+        time.record_response(Duration::from_millis(3));
         assert_eq!(time.timeout(), LEAST);
     }
 
     #[test]
     fn timeout_doubles_once_per_round_and_resets_on_a_response() {
-        let time = AnswerTime::default();
-        (0..limits::FORWARDS_IN_FLIGHT_MAX).for_each(|_| time.unanswered(LEAST));
+        let time = ForwardTimeout::default();
+        (0..limits::FORWARDS_IN_FLIGHT_MAX).for_each(|_| time.record_timeout(LEAST));
         assert_eq!(time.timeout(), LEAST * 2);
-        time.unanswered(LEAST * 2);
+        time.record_timeout(LEAST * 2);
         assert_eq!(time.timeout(), LEAST * 4);
-        time.answered(Duration::from_millis(3));
+        time.record_response(Duration::from_millis(3));
         assert_eq!(time.timeout(), LEAST);
     }
 
     #[test]
     fn timeout_adapts_to_a_slow_leader() {
-        let (time, slow) = (AnswerTime::default(), LEAST * 3 / 2);
-        time.answered(slow);
+        let (time, slow) = (ForwardTimeout::default(), LEAST * 3 / 2);
+        time.record_response(slow);
         assert_eq!(time.timeout(), slow * 3);
-        (0..50).for_each(|_| time.answered(slow));
+        (0..50).for_each(|_| time.record_response(slow));
         assert!(time.timeout() > slow && time.timeout() < slow * 11 / 10, "{:?}", time.timeout());
     }
 }

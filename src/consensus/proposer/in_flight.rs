@@ -1,77 +1,77 @@
 //! Accounting of the batches in flight, to the local log or to the leader. It determines which
 //! lanes and streams may send next.
 
-use super::priority_queue::{Open, Streams};
-use crate::consensus::admission::Class;
+use super::priority_queue::{Eligibility, EligibleStreams};
+use crate::consensus::admission::PriorityClass;
 use crate::limits;
 
 /// A leader's node id and its term.
-pub(crate) type Under = (u64, u64);
+pub(crate) type LeaderTerm = (u64, u64);
 
 /// Description of one batch in flight.
 #[derive(Clone, Copy)]
-pub(crate) struct Flight {
-    pub(crate) leader_term: Under,
+pub(crate) struct InFlightBatch {
+    pub(crate) leader_term: LeaderTerm,
     /// This node is the leader, so the batch is proposed and not forwarded.
     pub(crate) is_local: bool,
     /// The lane of its first request. In a forwarded batch, all requests share it.
-    pub(crate) lane: Class,
-    pub(crate) of_streams: bool,
+    pub(crate) lane: PriorityClass,
+    pub(crate) has_stream_requests: bool,
 }
 
 #[derive(Default)]
-pub(crate) struct Flights {
+pub(crate) struct InFlightBatches {
     count: usize,
     /// Forwarded batches in flight, per lane, so that low-priority batches waiting at the leader do
     /// not block high-priority ones here.
-    forwards: [usize; Class::ALL.len()],
+    forwards: [usize; PriorityClass::ALL.len()],
     /// Batches in flight that contain stream requests.
-    of_streams: usize,
+    stream_batches: usize,
     /// The leader and term under which this node proposed all of those, in order. `None` if one was
     /// forwarded or has failed.
-    streams_under: Option<Under>,
+    streams_leader_term: Option<LeaderTerm>,
 }
 
-impl Flights {
+impl InFlightBatches {
     pub(crate) fn count(&self) -> usize {
         self.count
     }
 
     /// Returns which lanes and streams may send to this leader now.
-    pub(crate) fn eligible(&self, leader_term: Under, is_local: bool, entries_in_flight_max: usize) -> Open {
+    pub(crate) fn eligibility(&self, leader_term: LeaderTerm, is_local: bool, entries_in_flight_max: usize) -> Eligibility {
         let lanes = match is_local {
-            true => [self.count < entries_in_flight_max; Class::ALL.len()],
+            true => [self.count < entries_in_flight_max; PriorityClass::ALL.len()],
             false => self.forwards.map(|forwards| forwards < limits::FORWARDS_IN_FLIGHT_MAX),
         };
         let streams = match is_local {
-            true if self.of_streams == 0 || self.streams_under == Some(leader_term) => Streams::All,
+            true if self.stream_batches == 0 || self.streams_leader_term == Some(leader_term) => EligibleStreams::All,
             // Wait until the failed batches are re-queued in their original order.
-            true => Streams::None,
-            false => Streams::Back,
+            true => EligibleStreams::None,
+            false => EligibleStreams::Idle,
         };
-        Open { lanes, streams }
+        Eligibility { lanes, streams }
     }
 
-    pub(crate) fn take_off(&mut self, in_flight: Flight) {
+    pub(crate) fn start(&mut self, in_flight: InFlightBatch) {
         self.count += 1;
         self.forwards[in_flight.lane as usize] += usize::from(!in_flight.is_local);
-        if in_flight.of_streams {
-            self.of_streams += 1;
-            self.streams_under = in_flight.is_local.then_some(in_flight.leader_term);
+        if in_flight.has_stream_requests {
+            self.stream_batches += 1;
+            self.streams_leader_term = in_flight.is_local.then_some(in_flight.leader_term);
         }
     }
 
-    pub(crate) fn land(&mut self, in_flight: Flight) {
+    pub(crate) fn finish(&mut self, in_flight: InFlightBatch) {
         self.count -= 1;
         self.forwards[in_flight.lane as usize] -= usize::from(!in_flight.is_local);
-        self.of_streams -= usize::from(in_flight.of_streams);
+        self.stream_batches -= usize::from(in_flight.has_stream_requests);
     }
 
     /// Records an attempt that had no effect or whose outcome is unknown. No stream request is
     /// proposed until all those in flight have finished, so that they are retried in order.
-    pub(crate) fn failed(&mut self, in_flight: Flight) {
-        if in_flight.of_streams {
-            self.streams_under = None;
+    pub(crate) fn record_failure(&mut self, in_flight: InFlightBatch) {
+        if in_flight.has_stream_requests {
+            self.streams_leader_term = None;
         }
     }
 }

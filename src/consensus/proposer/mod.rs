@@ -28,22 +28,22 @@ use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, Semaphore, oneshot};
 
-use super::admission::Class;
+use super::admission::PriorityClass;
 use super::api::{RetryReason, SubmitError, Submitted, UnknownReason};
 use super::metrics::Metrics;
 use super::types::TypeConfig;
 use crate::domain::{Command, Reply};
 use crate::limits;
-use batcher::{Queue, Taken};
-use forward_timeout::AnswerTime;
-use in_flight::{Flight, Under};
+use batcher::{Batcher, Dequeued};
+use forward_timeout::ForwardTimeout;
+use in_flight::{InFlightBatch, LeaderTerm};
 use priority_queue::StreamOrder;
-use request::{Answer, Call, Formed, Progress, Sender, count_outcome, may_yet_be_done};
+use request::{Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal};
 use target::{Attempt, Target};
 
 pub(super) struct Proposer<RT: AsyncRuntime, T> {
     target: T,
-    queue: Mutex<Queue<RT>>,
+    queue: Mutex<Batcher<RT>>,
     changed: Notify,
     /// Aborts all waiting requests, for example when this node is isolated.
     aborted: Notify,
@@ -52,16 +52,25 @@ pub(super) struct Proposer<RT: AsyncRuntime, T> {
     reads: Arc<Semaphore>,
     entries_in_flight_max: usize,
     /// Timeout for forwarding to the leader, per lane.
-    answer_times: [AnswerTime; Class::ALL.len()],
+    forward_timeouts: [ForwardTimeout; PriorityClass::ALL.len()],
 }
 
 impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     /// `reads` is the read path's semaphore; the proposer only observes it.
     pub(super) fn start(target: T, metrics: Arc<Metrics>, reads: Arc<Semaphore>, entries_in_flight_max: usize) -> Arc<Self> {
         let (changed, aborted) = (Notify::new(), Notify::new());
-        let queue = Mutex::new(Queue::new());
+        let queue = Mutex::new(Batcher::new());
         let answer_times = Default::default();
-        let proposer = Arc::new(Self { target, queue, changed, aborted, metrics, reads, entries_in_flight_max, answer_times });
+        let proposer = Arc::new(Self {
+            target,
+            queue,
+            changed,
+            aborted,
+            metrics,
+            reads,
+            entries_in_flight_max,
+            forward_timeouts: answer_times,
+        });
         drop(TypeConfig::<RT>::spawn(proposer.clone().run()));
         proposer
     }
@@ -70,16 +79,16 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         self.target.leadership().my_term().is_some()
     }
 
-    fn queue(&self) -> MutexGuard<'_, Queue<RT>> {
+    fn queue(&self) -> MutexGuard<'_, Batcher<RT>> {
         self.queue.lock()
     }
 
     /// Submits a request and awaits its result. It is queued when the future is first polled.
-    pub(super) async fn submit(&self, commands: Vec<Command>, within: Duration, sender: Sender<'_>) -> Answer {
-        let from_peer = matches!(sender, Sender::Peer);
+    pub(super) async fn submit(&self, commands: Vec<Command>, within: Duration, sender: Origin<'_>) -> SubmitResult {
+        let from_peer = matches!(sender, Origin::Peer);
         // Classify a peer's batch by its contents, not by what the peer claims.
-        let class = if from_peer { Class::of_forwarded(&commands) } else { Class::of(&commands) };
-        let answer = self.answer_to(commands, class, within, sender).await;
+        let class = if from_peer { PriorityClass::of_forwarded(&commands) } else { PriorityClass::of(&commands) };
+        let answer = self.enqueue_and_wait(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
         // A peer counts its own clients' requests.
         if let (Err(SubmitError::Retry { reason, .. }), false) = (&answer, from_peer) {
@@ -96,13 +105,19 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         answer
     }
 
-    async fn answer_to(&self, commands: Vec<Command>, class: Class, within: Duration, sender: Sender<'_>) -> Answer {
+    async fn enqueue_and_wait(
+        &self,
+        commands: Vec<Command>,
+        class: PriorityClass,
+        within: Duration,
+        sender: Origin<'_>,
+    ) -> SubmitResult {
         let queued_at = TypeConfig::<RT>::now();
         let deadline = queued_at + within;
-        let progress = Progress::queued();
+        let progress = RequestState::queued();
         let (responder, answered) = oneshot::channel();
         let count = commands.len();
-        let request = Call {
+        let request = Request {
             commands,
             count,
             class,
@@ -111,11 +126,11 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             queued_at,
             deadline,
             progress: progress.clone(),
-            may_have_happened: false,
-            from_peer: matches!(sender, Sender::Peer),
+            may_have_taken_effect: false,
+            from_peer: matches!(sender, Origin::Peer),
             responder,
         };
-        let stream = if let Sender::Stream(stream) = sender { Some(stream) } else { None };
+        let stream = if let Origin::Stream(stream) = sender { Some(stream) } else { None };
         // Subscribe before queueing, so that no abort is missed.
         let aborted = self.aborted.notified();
         if let Err(reason) = self.enqueue(request, stream) {
@@ -127,7 +142,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 Ok(Select2::First(Ok(answer))) => return answer,
                 Ok(Select2::First(Err(_))) => return Err(SubmitError::Stopped("the proposer has stopped".into())),
                 Ok(Select2::Second(())) => (RetryReason::NoLeader, UnknownReason::LeaderChanged),
-                Err(_) => (self.why_not_done(), UnknownReason::Deadline),
+                Err(_) => (self.expiry_reason(), UnknownReason::Deadline),
             };
         let answer = match progress.give_up() {
             true => Err(self.retry(why_not_done)),
@@ -137,7 +152,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         answer
     }
 
-    pub(super) fn is_waited_for(&self) -> bool {
+    pub(super) fn has_waiters(&self) -> bool {
         let queue = self.queue();
         !queue.lanes.is_empty() || queue.in_flight_batches.count() > 0
     }
@@ -147,10 +162,10 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         self.aborted.notify_waiters();
     }
 
-    fn enqueue(&self, request: Call<RT>, stream: Option<&StreamOrder>) -> Result<(), RetryReason> {
+    fn enqueue(&self, request: Request<RT>, stream: Option<&StreamOrder>) -> Result<(), RetryReason> {
         let reads_are_shed = self.reads.available_permits() == 0;
         let mut queue = self.queue();
-        queue.let_in(request, stream, reads_are_shed)?;
+        queue.admit(request, stream, reads_are_shed)?;
         self.metrics.queued_commands.set(queue.lanes.waiting());
         Ok(())
     }
@@ -161,25 +176,25 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let expired = {
             let mut queue = self.queue();
             // Rate-limit the scan, so that many simultaneous expiries do not each trigger one.
-            if queue.swept_at.is_some_and(|at| now < at + limits::PROPOSE_AGAIN_AFTER) {
+            if queue.swept_at.is_some_and(|at| now < at + limits::PROPOSE_RETRY_DELAY) {
                 return;
             }
             queue.swept_at = Some(now);
             // Scan the whole queue, because deadlines are not ordered. Drop aborted requests too.
-            let expired = queue.lanes.take(|request| request.deadline <= now || request.progress.is_given_up());
+            let expired = queue.lanes.remove_where(|request| request.deadline <= now || request.progress.is_given_up());
             self.metrics.queued_commands.set(queue.lanes.waiting());
             expired
         };
-        self.answer_expired(expired);
+        self.fail_expired(expired);
     }
 
-    fn answer_expired(&self, expired: impl IntoIterator<Item = Call<RT>>) {
+    fn fail_expired(&self, expired: impl IntoIterator<Item = Request<RT>>) {
         for request in expired {
-            let error = match request.may_have_happened {
+            let error = match request.may_have_taken_effect {
                 true => self.unknown(UnknownReason::Deadline),
-                false => self.retry(self.why_not_done()),
+                false => self.retry(self.expiry_reason()),
             };
-            request.answer(Err(error));
+            request.respond(Err(error));
             // The next request of its stream may now be eligible.
             self.changed.notify_one();
         }
@@ -187,20 +202,20 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
 
     /// The reason to report for a request that expired before it was proposed. With a working
     /// leader, it simply waited behind other requests.
-    fn why_not_done(&self) -> RetryReason {
+    fn expiry_reason(&self) -> RetryReason {
         let last_failure = self.queue().last_failure;
         let leadership = self.target.leadership();
         let Some(current) = leadership.current() else { return RetryReason::NoLeader };
         match last_failure {
             // An earlier leader's failure is irrelevant, and an admitted request was not shed.
             Some((reason, leader_term)) if leader_term == current && reason != RetryReason::Overloaded => reason,
-            _ if leadership.is_me(current.0) && !self.target.hears_a_majority() => RetryReason::NoLeader,
+            _ if leadership.is_me(current.0) && !self.target.has_quorum_contact() => RetryReason::NoLeader,
             _ => RetryReason::NotInTime,
         }
     }
 
     fn retry(&self, reason: RetryReason) -> SubmitError {
-        SubmitError::Retry { leader: self.target.leadership().worth_asking(reason), reason }
+        SubmitError::Retry { leader: self.target.leadership().leader_hint(reason), reason }
     }
 
     fn unknown(&self, reason: UnknownReason) -> SubmitError {
@@ -212,15 +227,15 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let requests = {
             let mut queue = self.queue();
             queue.stopped = Some(reason.to_owned());
-            queue.lanes.take(|_| true)
+            queue.lanes.remove_where(|_| true)
         };
         self.metrics.queued_commands.set(Default::default());
         for request in requests {
-            let error = match request.may_have_happened {
+            let error = match request.may_have_taken_effect {
                 true => SubmitError::Stopped(reason.to_owned()),
                 false => self.retry(RetryReason::Draining),
             };
-            request.answer(Err(error));
+            request.respond(Err(error));
         }
         self.changed.notify_one();
     }
@@ -232,9 +247,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 return;
             }
             let batch = match leadership.current() {
-                Some(leader_term) => self.form(leader_term, leadership.is_me(leader_term.0)),
+                Some(leader_term) => self.form_batch(leader_term, leadership.is_me(leader_term.0)),
                 None => {
-                    self.turn_away_peers();
+                    self.reject_peer_requests();
                     None
                 }
             };
@@ -260,57 +275,58 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     /// Spawns an attempt, and returns when the next batch may be sent.
-    async fn send(self: &Arc<Self>, batch: Formed<RT>, in_flight: Flight) {
+    async fn send(self: &Arc<Self>, batch: RequestBatch<RT>, in_flight: InFlightBatch) {
         let (sent, was_sent) = oneshot::channel();
         drop(TypeConfig::<RT>::spawn(self.clone().attempt(batch, in_flight, sent)));
-        if in_flight.of_streams {
+        if in_flight.has_stream_requests {
             // The sender is dropped once the batch has been sent, or never will be.
             let _ = was_sent.await;
         }
     }
 
     /// Forms the next batch, if a request is eligible and the in-flight limit allows it.
-    fn form(&self, leader_term: Under, is_local: bool) -> Option<(Formed<RT>, Flight)> {
+    fn form_batch(&self, leader_term: LeaderTerm, is_local: bool) -> Option<(RequestBatch<RT>, InFlightBatch)> {
         if !is_local {
-            self.turn_away_peers();
+            self.reject_peer_requests();
         }
         let mut queue = self.queue();
         let waited = |waited| self.metrics.queue_us.record_us(waited);
-        let Taken { batch, in_flight, expired } = queue.take(leader_term, is_local, self.entries_in_flight_max, waited);
+        let Dequeued { batch, in_flight, expired } =
+            queue.next_batch(leader_term, is_local, self.entries_in_flight_max, waited);
         self.metrics.queued_commands.set(queue.lanes.waiting());
         self.metrics.entries_in_flight.set(queue.in_flight_batches.count());
         drop(queue);
-        self.answer_expired(expired);
+        self.fail_expired(expired);
         let in_flight = in_flight?;
         self.metrics.batch_commands.record(batch.commands as u64);
         Some((batch, in_flight))
     }
 
     /// Rejects the peers' requests instead of forwarding them: each peer finds the leader itself.
-    fn turn_away_peers(&self) {
+    fn reject_peer_requests(&self) {
         let rejected = {
             let mut queue = self.queue();
-            if !queue.lanes.has_peers() {
+            if !queue.lanes.has_peer_requests() {
                 return;
             }
-            queue.lanes.take(|request| request.from_peer)
+            queue.lanes.remove_where(|request| request.from_peer)
         };
         for request in rejected {
-            let error = match request.may_have_happened || !request.progress.give_up() {
+            let error = match request.may_have_taken_effect || !request.progress.give_up() {
                 true => self.unknown(UnknownReason::LeaderChanged),
                 false => self.retry(RetryReason::NoLeader),
             };
-            request.answer(Err(error));
+            request.respond(Err(error));
         }
     }
 
-    async fn attempt(self: Arc<Self>, mut batch: Formed<RT>, in_flight: Flight, sent: oneshot::Sender<()>) {
+    async fn attempt(self: Arc<Self>, mut batch: RequestBatch<RT>, in_flight: InFlightBatch, sent: oneshot::Sender<()>) {
         let started = TypeConfig::<RT>::now();
         let (leader, term) = in_flight.leader_term;
         let attempt = if in_flight.is_local {
             self.metrics.entries_proposed.add(1);
             let (attempt, returned) = self.target.propose(term, batch.take_commands(), sent).await;
-            batch.put_back(returned);
+            batch.restore_commands(returned);
             attempt
         } else {
             // A stream has only one forwarded batch in flight, so the send order does not matter.
@@ -318,108 +334,111 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             self.metrics.batches_forwarded.add(1);
             let commands = batch.take_commands();
             let within = batch.latest_deadline().map_or(Duration::ZERO, |at| at.saturating_duration_since(started));
-            let forward_timeout = &self.answer_times[in_flight.lane as usize];
+            let forward_timeout = &self.forward_timeouts[in_flight.lane as usize];
             let timeout = forward_timeout.timeout();
             let attempt = self.target.forward(leader, term, &commands, within.min(timeout)).await;
             // The leader gives up slightly before the timeout, and reports that.
             let timed_out = started.elapsed() + limits::CALL_DEADLINE_RESERVE >= timeout;
             match &attempt {
-                Attempt::Done { .. } => forward_timeout.answered(started.elapsed()),
-                Attempt::Unknown | Attempt::NotDone(RetryReason::NotInTime) if timed_out => forward_timeout.unanswered(timeout),
+                Attempt::Done { .. } => forward_timeout.record_response(started.elapsed()),
+                Attempt::Unknown | Attempt::NotDone(RetryReason::NotInTime) if timed_out => {
+                    forward_timeout.record_timeout(timeout)
+                }
                 _ => {}
             }
-            batch.put_back(Some(commands));
+            batch.restore_commands(Some(commands));
             attempt
         };
         self.metrics.commit_us.record_us(started.elapsed());
-        self.settle(batch, attempt, in_flight);
+        self.handle_outcome(batch, attempt, in_flight);
         self.changed.notify_one();
     }
 
-    fn settle(&self, batch: Formed<RT>, attempt: Attempt, in_flight: Flight) {
+    fn handle_outcome(&self, batch: RequestBatch<RT>, attempt: Attempt, in_flight: InFlightBatch) {
         match attempt {
             Attempt::Done { term, replies } if replies.len() == batch.commands => {
                 let mut replies = replies.into_iter();
                 for request in batch.requests {
                     let replies: Vec<Reply> = replies.by_ref().take(request.count).collect();
-                    let answer = match request.may_have_happened && replies.iter().any(may_yet_be_done) {
+                    let answer = match request.may_have_taken_effect && replies.iter().any(is_transient_refusal) {
                         true => Err(self.unknown(UnknownReason::LeaderChanged)),
                         false => Ok(Submitted { term, replies }),
                     };
-                    request.answer(answer);
+                    request.respond(answer);
                 }
-                self.landed(in_flight, |queue| queue.last_failure = None);
+                self.finish_batch(in_flight, |queue| queue.last_failure = None);
             }
             Attempt::Done { replies, .. } => {
                 let mismatch = format!("{} commands received {} replies", batch.commands, replies.len());
-                self.answer_all(batch, &mismatch, in_flight);
+                self.fail_all(batch, &mismatch, in_flight);
             }
-            Attempt::Stopped(reason) => self.answer_all(batch, &reason, in_flight),
+            Attempt::Stopped(reason) => self.fail_all(batch, &reason, in_flight),
             Attempt::NotDone(RetryReason::Overloaded) => self.shed(batch, in_flight),
-            Attempt::NotDone(reason) => self.again(batch.requests, Some(reason), in_flight),
-            Attempt::Unknown => self.again(batch.requests, None, in_flight),
+            Attempt::NotDone(reason) => self.requeue(batch.requests, Some(reason), in_flight),
+            Attempt::Unknown => self.requeue(batch.requests, None, in_flight),
         }
     }
 
-    fn answer_all(&self, batch: Formed<RT>, stopped: &str, in_flight: Flight) {
-        self.landed(in_flight, |_| ());
+    fn fail_all(&self, batch: RequestBatch<RT>, stopped: &str, in_flight: InFlightBatch) {
+        self.finish_batch(in_flight, |_| ());
         for request in batch.requests {
-            request.answer(Err(SubmitError::Stopped(stopped.to_owned())));
+            request.respond(Err(SubmitError::Stopped(stopped.to_owned())));
         }
     }
 
     /// Rejects a batch that the leader shed; retrying it would reward the most frequent sender.
     /// Only requests that may already have taken effect are retried.
-    fn shed(&self, batch: Formed<RT>, in_flight: Flight) {
-        let (unknown, not_done): (Vec<_>, Vec<_>) = batch.requests.into_iter().partition(|request| request.may_have_happened);
+    fn shed(&self, batch: RequestBatch<RT>, in_flight: InFlightBatch) {
+        let (unknown, not_done): (Vec<_>, Vec<_>) =
+            batch.requests.into_iter().partition(|request| request.may_have_taken_effect);
         for request in not_done {
-            request.answer(Err(self.retry(RetryReason::Overloaded)));
+            request.respond(Err(self.retry(RetryReason::Overloaded)));
         }
         if unknown.is_empty() {
-            self.landed(in_flight, |_| ());
+            self.finish_batch(in_flight, |_| ());
         } else {
-            self.again(unknown, Some(RetryReason::Overloaded), in_flight);
+            self.requeue(unknown, Some(RetryReason::Overloaded), in_flight);
         }
     }
 
     /// Re-queues requests in their original order. `not_done` is set if the attempt had no effect.
-    fn again(&self, requests: Vec<Call<RT>>, not_done: Option<RetryReason>, in_flight: Flight) {
+    fn requeue(&self, requests: Vec<Request<RT>>, not_done: Option<RetryReason>, in_flight: InFlightBatch) {
         // Retry with a new leader at once: a pause would dominate the cost of a leadership
         // transfer.
         let is_same_leader = self.target.leadership().current() == Some(in_flight.leader_term);
-        let stopped = self.landed(in_flight, |queue| {
-            queue.in_flight_batches.failed(in_flight);
+        let stopped = self.finish_batch(in_flight, |queue| {
+            queue.in_flight_batches.record_failure(in_flight);
             // Check under the same lock as the push: a request queued after the stop would hang.
             if let Some(reason) = &queue.stopped {
                 return Some((reason.clone(), requests));
             }
             for mut request in requests.into_iter().rev() {
                 match not_done {
-                    Some(_) if !request.may_have_happened => request.progress.take_back(),
+                    Some(_) if !request.may_have_taken_effect => request.progress.mark_queued(),
                     Some(_) => {}
-                    None => request.may_have_happened = true,
+                    None => request.may_have_taken_effect = true,
                 }
-                queue.lanes.put_back(request);
+                queue.lanes.requeue(request);
             }
             queue.last_failure = not_done.map(|reason| (reason, in_flight.leader_term)).or(queue.last_failure);
             if is_same_leader {
-                queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_AGAIN_AFTER);
+                queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
             }
             None
         });
         match stopped {
             // Respond outside the lock, because that wakes the waiting tasks.
             Some((reason, requests)) => {
-                requests.into_iter().for_each(|request| request.answer(Err(SubmitError::Stopped(reason.clone()))));
+                requests.into_iter().for_each(|request| request.respond(Err(SubmitError::Stopped(reason.clone()))));
             }
             None if not_done.is_none() => self.metrics.batches_repeated.add(1),
             None => {}
         }
     }
 
-    fn landed<R>(&self, in_flight: Flight, with_queue: impl FnOnce(&mut Queue<RT>) -> R) -> R {
+    fn finish_batch<R>(&self, in_flight: InFlightBatch, with_queue: impl FnOnce(&mut Batcher<RT>) -> R) -> R {
         let mut queue = self.queue();
-        queue.in_flight_batches.land(in_flight);
+        queue.in_flight_batches.finish(in_flight);
         let result = with_queue(&mut queue);
         self.metrics.entries_in_flight.set(queue.in_flight_batches.count());
         self.metrics.queued_commands.set(queue.lanes.waiting());

@@ -9,7 +9,7 @@
 //! overtake an order. On a stream, a batch may depend on an earlier one that is still pending: a
 //! payment that overtook its order would find no order and become a refund due. So a stream's batch
 //! never enters a higher lane than the stream's pending batches ([`StreamOrder`]), and a lane's
-//! stream batches are proposed in arrival order, even on a retry ([`Open::streams`]). A request's
+//! stream batches are proposed in arrival order, even on a retry ([`Eligibility::streams`]). A request's
 //! commands are never split.
 //!
 //! Load shedding is in `admission`, and the timing of batches in the parent module.
@@ -20,18 +20,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use openraft::AsyncRuntime;
 
-use super::request::Call;
-use crate::consensus::admission::Class;
+use super::request::Request;
+use crate::consensus::admission::PriorityClass;
 
-const LANES: usize = Class::ALL.len();
+const LANES: usize = PriorityClass::ALL.len();
 
 /// Ordering state of one stream: its admitted batches that have no response yet. Clones refer to
 /// the same stream.
 #[derive(Debug, Clone, Default)]
-pub struct StreamOrder(Arc<Unanswered>);
+pub struct StreamOrder(Arc<PendingBatches>);
 
 #[derive(Debug, Default)]
-struct Unanswered {
+struct PendingBatches {
     /// Pending batches per lane, whether queued or in flight.
     lanes: [AtomicUsize; LANES],
     in_flight: AtomicUsize,
@@ -40,88 +40,88 @@ struct Unanswered {
 impl StreamOrder {
     /// Assigns a slot in the lane of `class`, or in the lowest lane that holds an earlier batch of
     /// this stream. Must be called in stream order.
-    pub(crate) fn stand(&self, class: Class) -> Turn {
-        let lowest = Class::ALL.into_iter().rev().find(|lane| self.has_unanswered(*lane));
+    pub(crate) fn assign_slot(&self, class: PriorityClass) -> StreamSlot {
+        let lowest = PriorityClass::ALL.into_iter().rev().find(|lane| self.has_pending(*lane));
         let lane = lowest.map_or(class, |lowest| lowest.max(class));
         self.0.lanes[lane as usize].fetch_add(1, Ordering::AcqRel);
-        Turn { stream: self.clone(), lane, is_in_flight: false }
+        StreamSlot { stream: self.clone(), lane, is_in_flight: false }
     }
 
-    fn has_unanswered(&self, lane: Class) -> bool {
+    fn has_pending(&self, lane: PriorityClass) -> bool {
         self.0.lanes[lane as usize].load(Ordering::Acquire) > 0
     }
 }
 
 /// A stream batch's position in the queue, held from admission until its response.
-pub(crate) struct Turn {
+pub(crate) struct StreamSlot {
     stream: StreamOrder,
-    lane: Class,
+    lane: PriorityClass,
     is_in_flight: bool,
 }
 
-impl Turn {
-    pub(crate) fn lane(&self) -> Class {
+impl StreamSlot {
+    pub(crate) fn lane(&self) -> PriorityClass {
         self.lane
     }
 
     /// Whether no earlier batch of the stream is in flight or queued in a higher lane.
-    fn is_first(&self) -> bool {
+    fn is_next_in_stream(&self) -> bool {
         let stream = &self.stream;
-        let is_behind = Class::ALL.into_iter().any(|lane| lane < self.lane && stream.has_unanswered(lane));
+        let is_behind = PriorityClass::ALL.into_iter().any(|lane| lane < self.lane && stream.has_pending(lane));
         !is_behind && stream.0.in_flight.load(Ordering::Acquire) == 0
     }
 
-    pub(crate) fn leave(&mut self) {
+    pub(crate) fn mark_in_flight(&mut self) {
         self.is_in_flight = true;
         self.stream.0.in_flight.fetch_add(1, Ordering::AcqRel);
     }
 
-    fn come_back(&mut self) {
+    fn mark_returned(&mut self) {
         if std::mem::take(&mut self.is_in_flight) {
             self.stream.0.in_flight.fetch_sub(1, Ordering::AcqRel);
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for StreamSlot {
     fn drop(&mut self) {
-        self.come_back();
+        self.mark_returned();
         self.stream.0.lanes[self.lane as usize].fetch_sub(1, Ordering::AcqRel);
     }
 }
 
 /// The requests of one lane, in arrival order.
-struct Line<RT: AsyncRuntime> {
-    alone: VecDeque<Call<RT>>,
+struct Lane<RT: AsyncRuntime> {
+    unary: VecDeque<Request<RT>>,
     /// Stream requests are kept apart, because they may have to wait while unary ones proceed.
-    of_streams: VecDeque<Call<RT>>,
+    streamed: VecDeque<Request<RT>>,
 }
 
 /// The lanes and streams whose requests may be dequeued now.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Open {
+pub(crate) struct Eligibility {
     pub(crate) lanes: [bool; LANES],
-    pub(crate) streams: Streams,
+    pub(crate) streams: EligibleStreams,
 }
 
 /// The streams whose batches may be dequeued now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Streams {
+pub(crate) enum EligibleStreams {
     /// All streams: the batches in flight are certain to be proposed before the next one.
     All,
     /// Only streams with nothing in flight, because forwarded batches can overtake each other.
-    Back,
+    Idle,
     None,
 }
 
-impl Open {
-    pub(crate) fn only(self, lane: Class) -> Self {
-        Self { lanes: Class::ALL.map(|other| other == lane), ..self }
+impl Eligibility {
+    pub(crate) fn only(self, lane: PriorityClass) -> Self {
+        Self { lanes: PriorityClass::ALL.map(|other| other == lane), ..self }
     }
 }
 
-pub(crate) struct Lines<RT: AsyncRuntime> {
-    lanes: [Line<RT>; LANES],
+pub(crate) struct PriorityQueue<RT: AsyncRuntime> {
+    lanes: [Lane<RT>; LANES],
     /// Number of queued commands in each lane.
     waiting: [usize; LANES],
     /// Number of requests from peers. It is kept because it is checked before each batch.
@@ -129,9 +129,9 @@ pub(crate) struct Lines<RT: AsyncRuntime> {
     arrivals: u64,
 }
 
-impl<RT: AsyncRuntime> Lines<RT> {
+impl<RT: AsyncRuntime> PriorityQueue<RT> {
     pub(crate) fn new() -> Self {
-        let lane = || Line { alone: VecDeque::new(), of_streams: VecDeque::new() };
+        let lane = || Lane { unary: VecDeque::new(), streamed: VecDeque::new() };
         Self { lanes: std::array::from_fn(|_| lane()), waiting: [0; LANES], from_peers: 0, arrivals: 0 }
     }
 
@@ -144,7 +144,7 @@ impl<RT: AsyncRuntime> Lines<RT> {
         self.waiting.iter().sum()
     }
 
-    pub(crate) fn has_peers(&self) -> bool {
+    pub(crate) fn has_peer_requests(&self) -> bool {
         self.from_peers > 0
     }
 
@@ -153,25 +153,29 @@ impl<RT: AsyncRuntime> Lines<RT> {
     }
 
     /// Appends the request to its lane.
-    pub(crate) fn push(&mut self, mut request: Call<RT>, stream: Option<&StreamOrder>) {
-        request.slot = stream.map(|stream| stream.stand(request.class));
+    pub(crate) fn push(&mut self, mut request: Request<RT>, stream: Option<&StreamOrder>) {
+        request.slot = stream.map(|stream| stream.assign_slot(request.class));
         self.arrivals += 1;
         request.arrival = self.arrivals;
         self.count_in(&request);
-        self.line_of(&request).push_back(request);
+        self.queue_of(&request).push_back(request);
     }
 
     /// Re-queues a request at its original position after a failed attempt.
-    pub(crate) fn put_back(&mut self, mut request: Call<RT>) {
-        request.slot.iter_mut().for_each(Turn::come_back);
+    pub(crate) fn requeue(&mut self, mut request: Request<RT>) {
+        request.slot.iter_mut().for_each(StreamSlot::mark_returned);
         self.count_in(&request);
-        let lane = self.line_of(&request);
+        let lane = self.queue_of(&request);
         let at = lane.partition_point(|other| other.arrival < request.arrival);
         lane.insert(at, request);
     }
 
     /// Dequeues the highest-priority eligible request, if `fits` accepts it for the batch.
-    pub(crate) fn next(&mut self, eligible: Open, fits: impl FnOnce(&Call<RT>) -> bool) -> Option<Call<RT>> {
+    pub(crate) fn pop_eligible(
+        &mut self,
+        eligible: Eligibility,
+        fits: impl FnOnce(&Request<RT>) -> bool,
+    ) -> Option<Request<RT>> {
         let open_lanes = self.lanes.iter_mut().zip(eligible.lanes).filter(|(_, is_open)| *is_open);
         let (lane, at) = open_lanes.map(|(lane, _)| lane.first(eligible.streams)).find_map(|first| first)?;
         let request = lane.get(at).is_some_and(fits).then(|| lane.remove(at))??;
@@ -180,9 +184,9 @@ impl<RT: AsyncRuntime> Lines<RT> {
     }
 
     /// Removes and returns all requests that match `is_out`.
-    pub(crate) fn take(&mut self, is_out: impl Fn(&Call<RT>) -> bool) -> Vec<Call<RT>> {
+    pub(crate) fn remove_where(&mut self, is_out: impl Fn(&Request<RT>) -> bool) -> Vec<Request<RT>> {
         let mut out = Vec::new();
-        for lane in self.lanes.iter_mut().flat_map(|lane| [&mut lane.alone, &mut lane.of_streams]) {
+        for lane in self.lanes.iter_mut().flat_map(|lane| [&mut lane.unary, &mut lane.streamed]) {
             if lane.iter().any(&is_out) {
                 let (taken, waiting): (VecDeque<_>, _) = std::mem::take(lane).into_iter().partition(&is_out);
                 *lane = waiting;
@@ -193,48 +197,48 @@ impl<RT: AsyncRuntime> Lines<RT> {
         out
     }
 
-    fn count_in(&mut self, request: &Call<RT>) {
+    fn count_in(&mut self, request: &Request<RT>) {
         self.waiting[request.lane() as usize] += request.count;
         self.from_peers += usize::from(request.from_peer);
     }
 
-    fn count_out(&mut self, request: &Call<RT>) {
+    fn count_out(&mut self, request: &Request<RT>) {
         self.waiting[request.lane() as usize] -= request.count;
         self.from_peers -= usize::from(request.from_peer);
     }
 
-    fn line_of(&mut self, request: &Call<RT>) -> &mut VecDeque<Call<RT>> {
+    fn queue_of(&mut self, request: &Request<RT>) -> &mut VecDeque<Request<RT>> {
         let lane = &mut self.lanes[request.lane() as usize];
-        if request.slot.is_some() { &mut lane.of_streams } else { &mut lane.alone }
+        if request.slot.is_some() { &mut lane.streamed } else { &mut lane.unary }
     }
 }
 
-impl<RT: AsyncRuntime> Line<RT> {
+impl<RT: AsyncRuntime> Lane<RT> {
     /// Returns the queue and the position of the oldest eligible request.
-    fn first(&mut self, streams: Streams) -> Option<(&mut VecDeque<Call<RT>>, usize)> {
-        let alone = self.alone.front().map(|request| request.arrival);
-        match (alone, self.first_of_streams(streams)) {
+    fn first(&mut self, streams: EligibleStreams) -> Option<(&mut VecDeque<Request<RT>>, usize)> {
+        let alone = self.unary.front().map(|request| request.arrival);
+        match (alone, self.first_streamed(streams)) {
             (None, None) => None,
-            (Some(alone), Some(at)) if self.of_streams[at].arrival < alone => Some((&mut self.of_streams, at)),
-            (None, Some(at)) => Some((&mut self.of_streams, at)),
-            (Some(_), _) => Some((&mut self.alone, 0)),
+            (Some(alone), Some(at)) if self.streamed[at].arrival < alone => Some((&mut self.streamed, at)),
+            (None, Some(at)) => Some((&mut self.streamed, at)),
+            (Some(_), _) => Some((&mut self.unary, 0)),
         }
     }
 
-    fn first_of_streams(&self, streams: Streams) -> Option<usize> {
+    fn first_streamed(&self, streams: EligibleStreams) -> Option<usize> {
         match streams {
-            Streams::All => (!self.of_streams.is_empty()).then_some(0),
-            Streams::None => None,
-            Streams::Back => {
+            EligibleStreams::All => (!self.streamed.is_empty()).then_some(0),
+            EligibleStreams::None => None,
+            EligibleStreams::Idle => {
                 // A concurrent response may unblock a stream during the scan. Remember the skipped
                 // streams, so that no later batch overtakes a skipped one.
                 let mut skipped: Vec<&StreamOrder> = Vec::new();
-                self.of_streams.iter().position(|request| {
+                self.streamed.iter().position(|request| {
                     let Some(slot) = &request.slot else { return true };
                     if skipped.iter().any(|stream| Arc::ptr_eq(&stream.0, &slot.stream.0)) {
                         return false;
                     }
-                    let is_first = slot.is_first();
+                    let is_first = slot.is_next_in_stream();
                     if !is_first {
                         skipped.push(&slot.stream);
                     }
@@ -252,15 +256,31 @@ mod tests {
     #[test]
     fn stream_batch_never_enters_a_higher_lane_than_its_pending_predecessors() {
         let stream = StreamOrder::default();
-        let orders = stream.stand(Class::Batch);
-        let payment = stream.stand(Class::Confirmation);
-        assert_eq!((orders.lane(), payment.lane()), (Class::Batch, Class::Batch), "the payment may be for that order");
-        assert_eq!(StreamOrder::default().stand(Class::Confirmation).lane(), Class::Confirmation, "another stream");
+        let orders = stream.assign_slot(PriorityClass::Batch);
+        let payment = stream.assign_slot(PriorityClass::Confirmation);
+        assert_eq!(
+            (orders.lane(), payment.lane()),
+            (PriorityClass::Batch, PriorityClass::Batch),
+            "the payment may be for that order"
+        );
+        assert_eq!(
+            StreamOrder::default().assign_slot(PriorityClass::Confirmation).lane(),
+            PriorityClass::Confirmation,
+            "another stream"
+        );
         drop(orders);
-        assert_eq!(stream.stand(Class::Confirmation).lane(), Class::Batch, "an earlier payment is still in that lane");
+        assert_eq!(
+            stream.assign_slot(PriorityClass::Confirmation).lane(),
+            PriorityClass::Batch,
+            "an earlier payment is still in that lane"
+        );
         drop(payment);
-        let payment = stream.stand(Class::Confirmation);
-        assert_eq!(payment.lane(), Class::Confirmation);
-        assert_eq!(stream.stand(Class::NewOrder).lane(), Class::NewOrder, "a lower class keeps its own lane");
+        let payment = stream.assign_slot(PriorityClass::Confirmation);
+        assert_eq!(payment.lane(), PriorityClass::Confirmation);
+        assert_eq!(
+            stream.assign_slot(PriorityClass::NewOrder).lane(),
+            PriorityClass::NewOrder,
+            "a lower class keeps its own lane"
+        );
     }
 }

@@ -12,10 +12,10 @@ use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Raft};
 use tokio::sync::oneshot;
 
-use super::target::{Attempt, Returned, Target};
+use super::target::{Attempt, ReturnedCommands, Target};
 use crate::consensus::api::RetryReason;
-use crate::consensus::health::cluster_clock::AgreedTime;
-use crate::consensus::health::leadership::{Leadership, hears_a_majority};
+use crate::consensus::health::cluster_clock::ClusterClock;
+use crate::consensus::health::leadership::{Leadership, has_quorum_contact};
 use crate::consensus::peer_link::{LinkError, PeerLink, Peers};
 #[cfg(feature = "planted-bugs")]
 use crate::consensus::planted::early_reply;
@@ -33,8 +33,8 @@ use crate::storage::{CommandBatch, LedgerStore};
 pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     pub(crate) raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
     pub(crate) links: Arc<Links<P>>,
-    pub(crate) time: Arc<AgreedTime<RT>>,
-    pub(crate) last_stamp: AtomicU64,
+    pub(crate) time: Arc<ClusterClock<RT>>,
+    pub(crate) last_timestamp: AtomicU64,
     /// How long a leader without quorum contact still counts as the leader.
     pub(crate) lease: Duration,
     #[cfg(feature = "planted-bugs")]
@@ -46,9 +46,9 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
     /// Timestamp for the next entry. It is monotonic on this node; the ledger clamps it against the
     /// timestamps of earlier leaders.
-    fn stamp(&self) -> LedgerTime {
+    fn next_timestamp(&self) -> LedgerTime {
         let LedgerTime(now) = self.time.now();
-        LedgerTime(self.last_stamp.fetch_max(now, Ordering::Relaxed).max(now))
+        LedgerTime(self.last_timestamp.fetch_max(now, Ordering::Relaxed).max(now))
     }
 }
 
@@ -57,15 +57,16 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         Leadership::new(self.raft.server_metrics())
     }
 
-    fn hears_a_majority(&self) -> bool {
-        hears_a_majority(&self.raft.metrics().borrow_watched(), self.lease)
+    fn has_quorum_contact(&self) -> bool {
+        has_quorum_contact(&self.raft.metrics().borrow_watched(), self.lease)
     }
 
-    async fn propose(&self, term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, Returned) {
+    async fn propose(&self, term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, ReturnedCommands) {
         #[cfg(feature = "planted-bugs")]
-        let early =
-            Bug::RespondBeforeCommit.is_active().then(|| early_reply::before_commit(&self.ledger, self.stamp(), &commands));
-        let batch = Batch::of(CommandBatch::new(self.stamp(), commands));
+        let early = Bug::RespondBeforeCommit
+            .is_active()
+            .then(|| early_reply::before_commit(&self.ledger, self.next_timestamp(), &commands));
+        let batch = Batch::of(CommandBatch::new(self.next_timestamp(), commands));
         let (responder, outcome) = OneshotResponder::new_pair();
         if let Err(fatal) = self.raft.client_write_ff(batch.clone(), Some(responder)).await {
             return (Attempt::Stopped(fatal.to_string()), None);
@@ -76,12 +77,12 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
             return (Attempt::Done { term, replies }, None);
         }
         // A write in flight has no timeout of its own, and can hang on a leader without a quorum.
-        let lost = self.leadership().lost(*self.raft.node_id(), term);
+        let lost = self.leadership().wait_until_lost(*self.raft.node_id(), term);
         let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {
                 let (term, replies) = (written.log_id.leader_id.term, written.data);
                 #[cfg(feature = "planted-bugs")]
-                let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.hand_out(term, replies) } else { replies };
+                let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.allocate(term, replies) } else { replies };
                 return (Attempt::Done { term, replies }, None);
             }
             Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Attempt::NotDone(RetryReason::NoLeader),
@@ -99,10 +100,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let leadership = self.leadership();
         let Some(member) = leadership.member(leader) else { return Attempt::NotDone(RetryReason::NoLeader) };
         let request = ProposeRequest { commands: commands.iter().map(command_to_proto).collect() };
-        let link = self.links.to(leader, &member);
+        let link = self.links.get(leader, &member);
         // A paused leader sends no reset, so the election that replaces it ends the wait.
-        match TypeConfig::<RT>::select2(link.propose(request, within), leadership.lost(leader, term)).await {
-            Select2::First(Ok(response)) => forwarded(response),
+        match TypeConfig::<RT>::select2(link.propose(request, within), leadership.wait_until_lost(leader, term)).await {
+            Select2::First(Ok(response)) => attempt_from_response(response),
             Select2::First(Err(LinkError::Unreachable(_) | LinkError::Refused(_))) => {
                 Attempt::NotDone(RetryReason::LeaderUnreachable)
             }
@@ -111,7 +112,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
     }
 }
 
-fn forwarded(response: ProposeResponse) -> Attempt {
+fn attempt_from_response(response: ProposeResponse) -> Attempt {
     match response.result {
         Some(propose_response::Result::Proposed(proposed)) => match codec::replies_from_wire(&proposed.replies) {
             Ok(replies) => Attempt::Done { term: proposed.term, replies },

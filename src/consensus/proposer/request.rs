@@ -7,18 +7,18 @@ use openraft::AsyncRuntime;
 use openraft::type_config::alias::InstantOf;
 use tokio::sync::oneshot;
 
-use super::priority_queue::{StreamOrder, Turn};
-use crate::consensus::admission::Class;
+use super::priority_queue::{StreamOrder, StreamSlot};
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::api::{RetryReason, SubmitError, Submitted};
 use crate::consensus::metrics::Metrics;
 use crate::consensus::types::TypeConfig;
 use crate::domain::{Command, Outcome, Reply};
 
-pub(crate) type Answer = Result<Submitted, SubmitError>;
+pub(crate) type SubmitResult = Result<Submitted, SubmitError>;
 
 /// The origin of a request.
-pub(crate) enum Sender<'a> {
-    Caller,
+pub(crate) enum Origin<'a> {
+    Unary,
     /// A streaming client, which sends more without waiting for the response.
     Stream(&'a StreamOrder),
     Peer,
@@ -29,20 +29,20 @@ const PROPOSED: u8 = 1;
 const GIVEN_UP: u8 = 2;
 
 /// Resolves the race between the request's deadline and the batch that proposes it.
-pub(crate) struct Progress(AtomicU8);
+pub(crate) struct RequestState(AtomicU8);
 
-impl Progress {
+impl RequestState {
     pub(crate) fn queued() -> Arc<Self> {
         Arc::new(Self(AtomicU8::new(QUEUED)))
     }
 
     /// Marks the request as proposed. Returns false if the caller has already given up.
-    pub(crate) fn propose(&self) -> bool {
+    pub(crate) fn mark_proposed(&self) -> bool {
         self.0.compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire) != Err(GIVEN_UP)
     }
 
     /// Marks the request as queued again. Valid only if no attempt so far can have taken effect.
-    pub(crate) fn take_back(&self) {
+    pub(crate) fn mark_queued(&self) {
         let _ = self.0.compare_exchange(PROPOSED, QUEUED, Ordering::AcqRel, Ordering::Acquire);
     }
 
@@ -56,43 +56,43 @@ impl Progress {
     }
 }
 
-pub(crate) struct Call<RT: AsyncRuntime> {
+pub(crate) struct Request<RT: AsyncRuntime> {
     pub(crate) commands: Vec<Command>,
     /// Length of `commands`. It stays valid while they are moved out for an attempt.
     pub(crate) count: usize,
-    pub(crate) class: Class,
+    pub(crate) class: PriorityClass,
     /// Set if the request came from a stream.
-    pub(crate) slot: Option<Turn>,
+    pub(crate) slot: Option<StreamSlot>,
     /// Sequence number in arrival order.
     pub(crate) arrival: u64,
     pub(crate) queued_at: InstantOf<TypeConfig<RT>>,
     pub(crate) deadline: InstantOf<TypeConfig<RT>>,
-    pub(crate) progress: Arc<Progress>,
-    pub(crate) may_have_happened: bool,
+    pub(crate) progress: Arc<RequestState>,
+    pub(crate) may_have_taken_effect: bool,
     /// The request came from another node, so it is never forwarded.
     pub(crate) from_peer: bool,
-    pub(crate) responder: oneshot::Sender<Answer>,
+    pub(crate) responder: oneshot::Sender<SubmitResult>,
 }
 
-impl<RT: AsyncRuntime> Call<RT> {
-    pub(crate) fn lane(&self) -> Class {
-        self.slot.as_ref().map_or(self.class, Turn::lane)
+impl<RT: AsyncRuntime> Request<RT> {
+    pub(crate) fn lane(&self) -> PriorityClass {
+        self.slot.as_ref().map_or(self.class, StreamSlot::lane)
     }
 
-    pub(crate) fn answer(self, answer: Answer) {
+    pub(crate) fn respond(self, answer: SubmitResult) {
         // The caller may have hung up.
         let _ = self.responder.send(answer);
     }
 }
 
 /// Requests whose commands become one log entry.
-pub(crate) struct Formed<RT: AsyncRuntime> {
-    pub(crate) requests: Vec<Call<RT>>,
+pub(crate) struct RequestBatch<RT: AsyncRuntime> {
+    pub(crate) requests: Vec<Request<RT>>,
     /// Total number of commands.
     pub(crate) commands: usize,
 }
 
-impl<RT: AsyncRuntime> Formed<RT> {
+impl<RT: AsyncRuntime> RequestBatch<RT> {
     /// Moves all commands out, in order, without copying them.
     pub(crate) fn take_commands(&mut self) -> Vec<Command> {
         if let [request] = self.requests.as_mut_slice() {
@@ -106,7 +106,7 @@ impl<RT: AsyncRuntime> Formed<RT> {
     }
 
     /// Returns the commands to their requests after an attempt that may need a retry.
-    pub(crate) fn put_back(&mut self, commands: Option<Vec<Command>>) {
+    pub(crate) fn restore_commands(&mut self, commands: Option<Vec<Command>>) {
         let Some(commands) = commands else { return };
         let mut commands = commands.into_iter();
         for request in &mut self.requests {
@@ -114,7 +114,7 @@ impl<RT: AsyncRuntime> Formed<RT> {
         }
     }
 
-    pub(crate) fn is_of_streams(&self) -> bool {
+    pub(crate) fn has_stream_requests(&self) -> bool {
         self.requests.iter().any(|request| request.slot.is_some())
     }
 
@@ -123,7 +123,7 @@ impl<RT: AsyncRuntime> Formed<RT> {
     }
 }
 
-pub(crate) fn count_outcome(metrics: &Metrics, answer: &Answer) {
+pub(crate) fn count_outcome(metrics: &Metrics, answer: &SubmitResult) {
     match answer {
         Ok(submitted) => {
             metrics.submits_answered.add(1);
@@ -138,6 +138,6 @@ pub(crate) fn count_outcome(metrics: &Metrics, answer: &Answer) {
 /// Whether the reply is a refusal that a later ledger state could lift. An earlier attempt at the
 /// same command may still be in flight and succeed then, and a client may be told *refused* only if
 /// the command never takes effect.
-pub(crate) fn may_yet_be_done(reply: &Reply) -> bool {
+pub(crate) fn is_transient_refusal(reply: &Reply) -> bool {
     matches!(reply.outcome, Outcome::Refused(refusal) if refusal.may_pass())
 }

@@ -31,7 +31,7 @@ pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
     fn leadership(&self) -> Leadership<RT>;
 
     /// Whether this node, as leader, is in contact with a quorum, without which it commits nothing.
-    fn hears_a_majority(&self) -> bool;
+    fn has_quorum_contact(&self) -> bool;
 
     /// Proposes on this node, the leader of `term`. Drops `sent` once the entry is certain to
     /// precede all later proposals.
@@ -40,11 +40,11 @@ pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
         term: u64,
         commands: Vec<Command>,
         sent: oneshot::Sender<()>,
-    ) -> impl Future<Output = (Attempt, Returned)> + Send;
+    ) -> impl Future<Output = (Attempt, ReturnedCommands)> + Send;
 
     /// Forwards to another node, the leader of `term`.
     fn forward(&self, leader: u64, term: u64, commands: &[Command], within: Duration) -> impl Future<Output = Attempt> + Send;
 }
 
 /// The commands of an attempt that may need a retry.
-pub(crate) type Returned = Option<Vec<Command>>;
+pub(crate) type ReturnedCommands = Option<Vec<Command>>;

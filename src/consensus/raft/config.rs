@@ -43,7 +43,7 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         replication_lag_threshold: settings.entries_kept_after_snapshot.saturating_add(settings.snapshot_after_entries),
         max_payload_entries: settings.append_entries_max,
         max_append_entries: Some(limits::APPEND_ENTRIES_MERGED_MAX),
-        install_snapshot_timeout: millis("snapshot timeout", limits::SNAPSHOT_INSTALL_WITHIN)?,
+        install_snapshot_timeout: millis("snapshot timeout", limits::SNAPSHOT_INSTALL_TIMEOUT)?,
         ..Config::default()
     };
     config.validate().map_err(|error| StartError::Settings(error.to_string()))

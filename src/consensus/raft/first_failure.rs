@@ -14,7 +14,7 @@ pub(crate) struct FirstFailure(Arc<OnceLock<StorageError>>);
 
 impl FirstFailure {
     /// Records the error if it is the first, and converts it for openraft.
-    pub(crate) fn keep(&self, error: StorageError) -> io::Error {
+    pub(crate) fn record(&self, error: StorageError) -> io::Error {
         // Later errors are consequences of the first.
         let _ = self.0.set(error.clone());
         io::Error::other(error)

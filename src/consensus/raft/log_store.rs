@@ -207,7 +207,7 @@ impl<L: LogStore> RaftLog<L> {
         let (done, synced) = oneshot::channel();
         self.store.write(write, Box::new(move |result| drop(done.send(result))));
         match synced.await {
-            Ok(result) => result.map_err(|error| self.failure.keep(error)),
+            Ok(result) => result.map_err(|error| self.failure.record(error)),
             Err(_) => Err(io::Error::other("the log has stopped")),
         }
     }
@@ -292,7 +292,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        self.read_all(to_range(&range)).await.map_err(|error| self.failure.keep(error))
+        self.read_all(to_range(&range)).await.map_err(|error| self.failure.record(error))
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -305,7 +305,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
             // After a concurrent purge, openraft sends an empty heartbeat and then a snapshot.
             // Entries may be missing only here; apply would silently skip a gap.
             Err(_) if start < self.first_index() => Ok(Vec::new()),
-            result => result.map_err(|error| self.failure.keep(error)),
+            result => result.map_err(|error| self.failure.record(error)),
         }
     }
 
@@ -318,7 +318,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
         let first = match self.read_some(range.clone(), limits::APPEND_BYTES_MAX).await {
             Ok(first) => first.into_iter(),
             Err(error) => {
-                return Box::pin(stream::iter([Err(self.failure.keep(error))])) as stream::BoxStream<'static, _>;
+                return Box::pin(stream::iter([Err(self.failure.record(error))])) as stream::BoxStream<'static, _>;
             }
         };
         let next = range.start + first.len() as u64;
@@ -341,11 +341,11 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
                         // as if everything had been applied.
                         None => {
                             let missing = corrupt("log", format_args!("entries {rest:?} are missing"));
-                            Some((Err(log.failure.keep(missing)), None))
+                            Some((Err(log.failure.record(missing)), None))
                         }
                     }
                 }
-                Err(error) => Some((Err(log.failure.keep(error)), None)),
+                Err(error) => Some((Err(log.failure.record(error)), None)),
             }
         }))
     }
@@ -411,7 +411,7 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
                 tail.appends_synced = append + 1;
                 tail.evict();
             }
-            callback.io_completed(result.map_err(|error| failure.keep(error)));
+            callback.io_completed(result.map_err(|error| failure.record(error)));
         };
         self.store.write(LogWrite::Append(records), Box::new(done));
         Ok(())
@@ -440,7 +440,7 @@ mod tests {
 
     use super::*;
     use crate::consensus::types::log_id;
-    use crate::storage::WriteDone;
+    use crate::storage::WriteCallback;
 
     /// An in-memory log that syncs immediately.
     #[derive(Clone, Default)]
@@ -453,7 +453,7 @@ mod tests {
     }
 
     impl LogStore for MemoryLog {
-        fn write(&self, write: LogWrite, done: WriteDone) {
+        fn write(&self, write: LogWrite, done: WriteCallback) {
             match write {
                 LogWrite::Append(records) => self.records().extend(records),
                 LogWrite::Purge { through } => self.records().retain(|record| record.index > through.index),

@@ -28,10 +28,10 @@ use openraft::{AnyError, AsyncRuntime, OptionalSend, StorageError};
 use parking_lot::Mutex;
 
 use super::first_failure::FirstFailure;
-use crate::consensus::health::cluster_clock::AgreedTime;
-use crate::consensus::health::disk_space::LowDisks;
-use crate::consensus::health::draining::Draining;
-use crate::consensus::health::follower_silence::Unanswered;
+use crate::consensus::health::cluster_clock::ClusterClock;
+use crate::consensus::health::disk_space::LowDiskState;
+use crate::consensus::health::draining::DrainState;
+use crate::consensus::health::follower_silence::FollowerSilence;
 use crate::consensus::health::log_reversion::MatchIndexes;
 use crate::consensus::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::consensus::types::codec::WireError;
@@ -51,7 +51,7 @@ impl<P: Peers> Links<P> {
         Arc::new(Self { peers, made: Mutex::default() })
     }
 
-    pub(crate) fn to(&self, node_id: u64, member: &Member) -> P::Link {
+    pub(crate) fn get(&self, node_id: u64, member: &Member) -> P::Link {
         let mut made = self.made.lock();
         let link = made.entry((node_id, member.peer_address.clone()));
         link.or_insert_with(|| self.peers.link(node_id, &member.peer_address)).clone()
@@ -59,7 +59,7 @@ impl<P: Peers> Links<P> {
 
     /// Drops the links of removed members until Raft stops. Existing clones stay valid, so openraft
     /// can finish a replication.
-    pub(crate) async fn follow<RT: AsyncRuntime>(
+    pub(crate) async fn prune_removed_members<RT: AsyncRuntime>(
         self: Arc<Self>,
         mut metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
     ) {
@@ -82,13 +82,13 @@ impl<P: Peers> Links<P> {
 pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(crate) links: Arc<Links<P>>,
     pub(crate) failure: FirstFailure,
-    pub(crate) heard: Arc<Heard<RT>>,
+    pub(crate) heard: Arc<PeerHealth<RT>>,
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
     fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P::Link> {
         let heard = self.heard.clone();
-        Network { target, link: self.links.to(target, node), append_answer_within, failure: self.failure.clone(), heard }
+        Network { target, link: self.links.get(target, node), append_answer_within, failure: self.failure.clone(), heard }
     }
 }
 
@@ -96,7 +96,7 @@ impl<RT: AsyncRuntime, P: Peers> RaftNetworkFactory<TypeConfig<RT>> for NetworkF
     type Network = Network<RT, P::Link>;
 
     async fn new_client(&mut self, target: u64, node: &Member) -> Self::Network {
-        self.network(target, node, Some(limits::APPEND_ANSWER_WITHIN))
+        self.network(target, node, Some(limits::APPEND_TIMEOUT))
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Member) -> Self::Network {
@@ -113,33 +113,33 @@ pub(crate) struct Network<RT: AsyncRuntime, K> {
     append_answer_within: Option<Duration>,
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
-    heard: Arc<Heard<RT>>,
+    heard: Arc<PeerHealth<RT>>,
 }
 
 /// State that is piggybacked on Raft RPCs: clocks, disk space, drain state and contact.
-pub(crate) struct Heard<RT: AsyncRuntime> {
-    pub(crate) time: Arc<AgreedTime<RT>>,
-    pub(crate) low_disks: Arc<LowDisks>,
-    pub(crate) draining: Arc<Draining>,
-    pub(crate) unanswered: Unanswered<RT>,
+pub(crate) struct PeerHealth<RT: AsyncRuntime> {
+    pub(crate) time: Arc<ClusterClock<RT>>,
+    pub(crate) low_disks: Arc<LowDiskState>,
+    pub(crate) draining: Arc<DrainState>,
+    pub(crate) silence: FollowerSilence<RT>,
     match_indexes: MatchIndexes,
 }
 
-impl<RT: AsyncRuntime> Heard<RT> {
-    pub(crate) fn new(time: Arc<AgreedTime<RT>>) -> Self {
+impl<RT: AsyncRuntime> PeerHealth<RT> {
+    pub(crate) fn new(time: Arc<ClusterClock<RT>>) -> Self {
         Self {
             time,
             low_disks: Arc::default(),
             draining: Arc::default(),
-            unanswered: Unanswered::default(),
+            silence: FollowerSilence::default(),
             match_indexes: MatchIndexes::default(),
         }
     }
 
-    fn note(&self, peer: u64, clock_ms: u64, disk_low: bool) {
-        self.time.heard(peer, clock_ms);
-        self.low_disks.heard(peer, disk_low);
-        self.unanswered.answered(peer);
+    fn record_response(&self, peer: u64, clock_ms: u64, disk_low: bool) {
+        self.time.record_peer_clock(peer, clock_ms);
+        self.low_disks.record_peer(peer, disk_low);
+        self.silence.record_response(peer);
     }
 }
 
@@ -152,26 +152,26 @@ fn rpc_error<RT: AsyncRuntime>(error: LinkError) -> RPCError<TypeConfig<RT>> {
 }
 
 /// Logs an invalid message from a peer, and makes openraft back off from it.
-fn nonsense<RT: AsyncRuntime>(error: WireError) -> RPCError<TypeConfig<RT>> {
+fn invalid_message<RT: AsyncRuntime>(error: WireError) -> RPCError<TypeConfig<RT>> {
     tracing::error!(event = "peer_nonsense", %error, "received an invalid message from a peer");
     RPCError::Unreachable(Unreachable::from_string(error))
 }
 
 impl<RT: AsyncRuntime, K> Network<RT, K> {
-    fn voted(
+    fn handle_vote_response(
         &self,
         response: Result<raft::VoteResponse, LinkError>,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
-        self.heard.note(self.target, response.clock_ms, response.disk_low);
-        wire::vote_response_from_wire(response).map_err(nonsense)
+        self.heard.record_response(self.target, response.clock_ms, response.disk_low);
+        wire::vote_response_from_wire(response).map_err(invalid_message)
     }
 }
 
 fn append_result<RT: AsyncRuntime>(
     response: Result<AppendResponse, LinkError>,
 ) -> Result<StreamAppendResult<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-    wire::append_result_from_wire(response.map_err(rpc_error)?).map_err(nonsense)
+    wire::append_result_from_wire(response.map_err(rpc_error)?).map_err(invalid_message)
 }
 
 impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<RT, K> {
@@ -190,11 +190,11 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
         let is_heartbeat = self.append_answer_within.is_none();
         let to_wire = move |request: AppendEntriesRequest<TypeConfig<RT>>| {
             let term = request.vote.leader_id.term;
-            let refuses_new_orders = heard.low_disks.refused_in() == Some(term);
+            let refuses_new_orders = heard.low_disks.rejecting_term() == Some(term);
             if is_heartbeat {
-                heard.match_indexes.heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
+                heard.match_indexes.record_heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
             }
-            let (unanswered, match_index) = (heard.unanswered.sent(target, term), heard.match_indexes.of(target, term));
+            let (unanswered, match_index) = (heard.silence.record_send(target, term), heard.match_indexes.get(target, term));
             wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
         };
         let mut requests = input.map(to_wire).boxed();
@@ -209,8 +209,8 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
             let heard = self.heard.clone();
             let hear = move |response: &Result<AppendResponse, LinkError>| {
                 if let Ok(response) = response {
-                    heard.note(target, response.clock_ms, response.disk_low);
-                    heard.draining.heard(target, response.draining);
+                    heard.record_response(target, response.clock_ms, response.disk_low);
+                    heard.draining.record_peer(target, response.draining);
                 }
             };
             Ok(responses.inspect(hear).map(append_result).boxed())
@@ -226,7 +226,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetVote<TypeConfig<RT>> for Network<RT, K> {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = self.link.vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
-        self.voted(response)
+        self.handle_vote_response(response)
     }
 
     async fn pre_vote(
@@ -235,7 +235,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetVote<TypeConfig<RT>> for Network<RT, K> {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = self.link.pre_vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
-        self.voted(response)
+        self.handle_vote_response(response)
     }
 }
 
@@ -274,10 +274,10 @@ impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, 
             SnapshotSendError::Link(error) => rpc_error::<RT>(error).into(),
             // A retry would fail the same way every time, so this is fatal.
             SnapshotSendError::Unread(error) => {
-                StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.keep(error))))
+                StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.record(error))))
             }
         })?;
-        let vote = wire::vote_from_wire(response.vote).map_err(nonsense)?;
+        let vote = wire::vote_from_wire(response.vote).map_err(invalid_message)?;
         Ok(SnapshotResponse::new(vote))
     }
 }

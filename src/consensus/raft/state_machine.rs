@@ -47,7 +47,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         let Group { entries, responders, .. } = group;
         let count = entries.len();
         let started = TypeConfig::<RT>::now();
-        let replies = self.ledger.apply(entries).await.map_err(|error| self.failure.keep(error))?;
+        let replies = self.ledger.apply(entries).await.map_err(|error| self.failure.record(error))?;
         self.metrics.apply_us.record_us(started.elapsed());
         self.metrics.apply_entries.record(count as u64);
         if replies.len() != count {
@@ -114,7 +114,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     type SnapshotBuilder = SnapshotBuilder<S>;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
-        let meta = meta_of(&self.ledger.meta()).map_err(|error| self.failure.keep(error))?;
+        let meta = meta_of(&self.ledger.meta()).map_err(|error| self.failure.record(error))?;
         Ok((meta.last_log_id, meta.last_membership))
     }
 
@@ -126,12 +126,12 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         let mut entries = entries.fuse();
         while let Some(first) = entries.next().await {
             let mut group = Group::new();
-            group.push(first?).map_err(|error| self.failure.keep(error))?;
+            group.push(first?).map_err(|error| self.failure.record(error))?;
             // Add the entries that are ready. One that needs a disk read starts the next group.
             while !group.is_full()
                 && let Some(Some(next)) = entries.next().now_or_never()
             {
-                group.push(next?).map_err(|error| self.failure.keep(error))?;
+                group.push(next?).map_err(|error| self.failure.record(error))?;
             }
             self.apply_group(group).await?;
         }
@@ -153,7 +153,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: S::Snapshot) -> Result<(), io::Error> {
         let started = TypeConfig::<RT>::now();
         let installed = self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
-        let installed = installed.map_err(|error| self.failure.keep(error))?;
+        let installed = installed.map_err(|error| self.failure.record(error))?;
         // The contents must match the metadata on which openraft based its decision.
         if installed != *meta {
             return Err(io::Error::other(format!("snapshot was announced as {meta} but contains {installed}")));
@@ -165,7 +165,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<S::Snapshot>>, io::Error> {
-        self.ledger.current_snapshot().map(to_snapshot::<S>).transpose().map_err(|error| self.failure.keep(error))
+        self.ledger.current_snapshot().map(to_snapshot::<S>).transpose().map_err(|error| self.failure.record(error))
     }
 }
 
@@ -185,7 +185,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftSnapshotBuilder<TypeConfig<RT>> for S
         let building = self.building.get_mut().take();
         let building = building.ok_or_else(|| io::Error::other("a snapshot builder can be used only once"))?;
         let started = TypeConfig::<RT>::now();
-        let built = building.await.and_then(to_snapshot::<S>).map_err(|error| self.failure.keep(error))?;
+        let built = building.await.and_then(to_snapshot::<S>).map_err(|error| self.failure.record(error))?;
         self.metrics.snapshot_build_us.record_us(started.elapsed());
         Ok(built)
     }

@@ -34,7 +34,7 @@ pub(super) fn decide<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(4);
-    let outcome = match judge(view, order, amount)? {
+    let outcome = match classify(view, order, amount)? {
         Verdict::RefundDue(reason) => reason,
         Verdict::Issue { mut order, mut series } => {
             let serials = series.issue(order.quantity);
@@ -70,7 +70,7 @@ enum Verdict {
 }
 
 /// The reasons in the order of [`PaymentOutcome`]: the first that applies is recorded.
-fn judge<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<Verdict, V::Error> {
+fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<Verdict, V::Error> {
     let Some(order) = view.order(order)? else {
         return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
     };

@@ -2,7 +2,7 @@
 //!
 //! The predicates count from the records alone and share no code with the commands that they check.
 //! Only [`contradictions`] uses the stored totals instead. Five predicates compare two states
-//! ([`order_moved_along_arrows`], [`payment_never_changed`], [`refund_only_settled`],
+//! ([`order_transition_is_valid`], [`payment_never_changed`], [`refund_only_settled`],
 //! [`stamping_never_changed`], [`policy_never_changed`]). The rest check one state, and
 //! [`violations`] runs them all. To check a ledger on disk, load its scan into a [`MemoryLedger`].
 //!
@@ -21,16 +21,19 @@ mod transitions;
 
 pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
 pub use payments::payment_never_changed;
-pub use refunds::{issued_or_refunded_never_both, policies_follow_each_other, policy_never_changed, refund_only_settled};
+pub use refunds::{issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive, refund_only_settled};
 pub use serials::{no_serial_twice, serials_within_their_series};
-pub use stampings::{a_document_has_one_stamp, stamping_never_changed};
+pub use stampings::{stamping_never_changed, stampings_are_consistent};
 pub use stock::stock_adds_up;
 pub use sums::{Contradiction, contradictions};
-pub use totals::totals_are_the_sums;
-pub use transitions::order_moved_along_arrows;
+pub use totals::totals_match_records;
+pub use transitions::order_transition_is_valid;
 
 use super::ledger::MemoryLedger;
 use super::names::{DocumentDigest, OrderId, PaymentName, SeriesCode};
+
+#[doc(hidden)]
+pub use crate::aliases::domain_invariants::*;
 
 /// A broken invariant and the records involved.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -82,9 +85,9 @@ pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
         each_order_is_priced_and_paid_exactly(ledger),
         each_payment_counts_once(ledger),
         issued_or_refunded_never_both(ledger),
-        policies_follow_each_other(ledger),
-        a_document_has_one_stamp(ledger),
-        totals_are_the_sums(ledger),
+        policy_versions_are_consecutive(ledger),
+        stampings_are_consistent(ledger),
+        totals_match_records(ledger),
     ]
     .concat()
 }

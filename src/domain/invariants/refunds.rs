@@ -66,7 +66,7 @@ fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund) -> O
 
 /// Versions are 1, 2, 3 and so on, each set after the one before.
 #[must_use]
-pub fn policies_follow_each_other(ledger: &MemoryLedger) -> Vec<Violation> {
+pub fn policy_versions_are_consecutive(ledger: &MemoryLedger) -> Vec<Violation> {
     let mut before = None;
     let misplaced = (1..).zip(ledger.all_policies()).filter(|(version, policy)| {
         let follows = policy.terms.version() == *version && before < Some(policy.set);
@@ -158,9 +158,9 @@ mod tests {
         };
         let ledger = |policies: &[Policy]| policies.iter().copied().map(Change::Policy).collect::<MemoryLedger>();
         let misplaced = |version| Violation::PolicyMisplaced { version };
-        assert_eq!(policies_follow_each_other(&ledger(&[policy(1, 20), policy(2, 21)])), []);
-        assert_eq!(policies_follow_each_other(&ledger(&[policy(2, 21)])), [misplaced(2)]);
-        assert_eq!(policies_follow_each_other(&ledger(&[policy(1, 21), policy(2, 20)])), [misplaced(2)]);
+        assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 20), policy(2, 21)])), []);
+        assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(2, 21)])), [misplaced(2)]);
+        assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 21), policy(2, 20)])), [misplaced(2)]);
         let (set, rewritten) = (policy(1, 20), policy(1, 21));
         assert_eq!((policy_never_changed(None, Some(&set)), policy_never_changed(Some(&set), Some(&set))), (Ok(()), Ok(())));
         assert_eq!(policy_never_changed(Some(&set), Some(&rewritten)), Err(misplaced(1)));

@@ -10,7 +10,7 @@ use crate::domain::order::OrderState;
 use crate::domain::stamping::Stamping;
 
 #[must_use]
-pub fn a_document_has_one_stamp(ledger: &MemoryLedger) -> Vec<Violation> {
+pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
     let misplaced = |stamping: &Stamping, conflict| Violation::StampMisplaced {
         order: stamping.order,
         document: stamping.document,
@@ -74,12 +74,12 @@ mod tests {
     fn with(stamping: Stamping) -> Vec<Violation> {
         let mut ledger = clean();
         ledger.absorb(Change::Stamping(stamping));
-        a_document_has_one_stamp(&ledger)
+        stampings_are_consistent(&ledger)
     }
 
     #[test]
     fn clean_ledger_has_one_document_per_stamp() {
-        assert_eq!(a_document_has_one_stamp(&clean()), []);
+        assert_eq!(stampings_are_consistent(&clean()), []);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::domain::payment::{Payment, PaymentOutcome};
 const IDR_MAX: u128 = u64::MAX as u128;
 
 #[must_use]
-pub fn totals_are_the_sums(ledger: &MemoryLedger) -> Vec<Violation> {
+pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
     let Ok(kept) = ledger.totals();
     let counted = Counted::of(ledger);
     let idr = |sum: u128| sum.min(IDR_MAX);
@@ -148,12 +148,12 @@ mod tests {
         let Ok(mut totals) = ledger.totals();
         damage(&mut totals);
         ledger.absorb(Change::Totals(totals));
-        totals_are_the_sums(&ledger)
+        totals_match_records(&ledger)
     }
 
     #[test]
     fn clean_ledger_totals_match_records() {
-        assert_eq!(totals_are_the_sums(&clean()), []);
+        assert_eq!(totals_match_records(&clean()), []);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::domain::order::{Order, OrderState};
 ///
 /// # Errors
 /// The order made an invalid transition.
-pub fn order_moved_along_arrows(before: Option<&Order>, after: Option<&Order>) -> Result<(), Violation> {
+pub fn order_transition_is_valid(before: Option<&Order>, after: Option<&Order>) -> Result<(), Violation> {
     let strayed = match (before, after) {
         (None, None) => return Ok(()),
         (None, Some(after)) if after.is_awaiting_payment() => return Ok(()),
@@ -44,7 +44,7 @@ mod tests {
     use crate::domain::{LedgerTime, Place, Quantity};
 
     fn strayed(before: Option<&Order>, after: Option<&Order>) -> bool {
-        matches!(order_moved_along_arrows(before, after), Err(Violation::OrderStrayed { .. }))
+        matches!(order_transition_is_valid(before, after), Err(Violation::OrderStrayed { .. }))
     }
 
     #[test]

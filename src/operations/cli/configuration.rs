@@ -4,7 +4,7 @@ use clap::Subcommand;
 
 use super::exit::{Code, Failure};
 use super::{ConfigArgs, output};
-use crate::operations::config::{self, Loaded, Sources};
+use crate::operations::config::{self, LoadedConfig, Sources};
 use crate::operations::node;
 
 #[derive(Debug, Subcommand)]
@@ -48,7 +48,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(super) fn load(args: &ConfigArgs) -> Result<Loaded, Failure> {
+pub(super) fn load(args: &ConfigArgs) -> Result<LoadedConfig, Failure> {
     config::load(&Sources::of_process(args.files.clone(), args.set.clone())).map_err(|error| {
         Failure::new(
             Code::Configuration,

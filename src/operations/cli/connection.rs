@@ -14,7 +14,7 @@ use tonic_types::StatusExt;
 use super::exit::{Code, Failure};
 use crate::domain::Refusal;
 use crate::limits::{
-    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_PAUSE, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT,
+    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT,
 };
 
 /// Client or admin addresses, and the timeout of the command.
@@ -23,27 +23,27 @@ pub(super) struct Servers {
     pub(super) addresses: Vec<String>,
     /// `--server` or `--admin`, for use in error messages.
     pub(super) flag: &'static str,
-    pub(super) within: Duration,
+    pub(super) timeout: Duration,
 }
 
 /// Description of a call, for use in error messages.
 #[derive(Debug, Clone)]
 pub(super) struct Call {
     /// The action, such as "placing the order".
-    pub(super) doing: &'static str,
+    pub(super) action: &'static str,
     /// Command that shows whether the write took effect. `None` for a read.
-    pub(super) ask: Option<String>,
+    pub(super) check_command: Option<String>,
     /// Command that repeats the write, with every id spelled out.
-    pub(super) again: Option<String>,
+    pub(super) retry_command: Option<String>,
 }
 
 impl Call {
     pub(super) const fn read(doing: &'static str) -> Self {
-        Self { doing, ask: None, again: None }
+        Self { action: doing, check_command: None, retry_command: None }
     }
 
     pub(super) fn write(doing: &'static str, ask: impl Into<String>, again: impl Into<String>) -> Self {
-        Self { doing, ask: Some(ask.into()), again: Some(again.into()) }
+        Self { action: doing, check_command: Some(ask.into()), retry_command: Some(again.into()) }
     }
 }
 
@@ -51,7 +51,7 @@ impl Call {
 pub(super) struct Attempt {
     address: String,
     channel: Channel,
-    within: Duration,
+    timeout: Duration,
 }
 
 impl Attempt {
@@ -67,7 +67,7 @@ impl Attempt {
     /// Builds a request that carries the deadline, so the server can return its own error in time.
     pub(super) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
-        request.set_timeout(self.within);
+        request.set_timeout(self.timeout);
         request
     }
 }
@@ -81,20 +81,20 @@ enum Effect {
 
 /// Summary of the failed attempts so far.
 #[derive(Default)]
-struct Told {
+struct Attempts {
     may_have_happened: bool,
-    last: Option<String>,
+    last_error: Option<String>,
     /// Every server in the last round returned `UNIMPLEMENTED`.
-    is_not_known: bool,
+    is_unimplemented: bool,
 }
 
-impl Told {
-    fn hear(&mut self, address: &str, status: &Status) {
+impl Attempts {
+    fn record(&mut self, address: &str, status: &Status) {
         // A bare timeout must not overwrite a reason that a server gave.
-        if self.last.is_none() || !is_silence(status) {
-            self.last = Some(format!("{address}: {}", said(status)));
+        if self.last_error.is_none() || !is_bare_timeout(status) {
+            self.last_error = Some(format!("{address}: {}", message_of(status)));
         }
-        self.is_not_known &= status.code() == GrpcCode::Unimplemented;
+        self.is_unimplemented &= status.code() == GrpcCode::Unimplemented;
     }
 }
 
@@ -107,71 +107,71 @@ impl Servers {
         call: &Call,
         send: impl AsyncFn(Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {
-        let deadline = Instant::now() + self.within;
-        let mut told = Told::default();
+        let deadline = Instant::now() + self.timeout;
+        let mut told = Attempts::default();
         loop {
             let mut connected = false;
-            told.is_not_known = true;
+            told.is_unimplemented = true;
             for address in &self.addresses {
                 let Ok(channel) = connect(address, deadline).await else { continue };
                 connected = true;
                 let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
-                let status = match timeout(within, send(Attempt { address: address.clone(), channel, within })).await {
+                let status = match timeout(within, send(Attempt { address: address.clone(), channel, timeout: within })).await {
                     Ok(Ok(response)) => return Ok(response.into_inner()),
                     Ok(Err(status)) => status,
                     Err(_) => Status::deadline_exceeded("no response in time"),
                 };
-                told.hear(address, &status);
+                told.record(address, &status);
                 match effect_of(&status) {
                     // An earlier attempt may still be in flight, and succeed where this one failed.
-                    Effect::None if told.may_have_happened && may_yet_be_done(&status) => {}
+                    Effect::None if told.may_have_happened && is_transient_refusal(&status) => {}
                     // The earlier attempt may have formed the cluster, or have started to before a
                     // member went down.
-                    Effect::None if told.may_have_happened && is_of_an_init(&status) => {
+                    Effect::None if told.may_have_happened && is_init_refusal(&status) => {
                         return Err(self.give_up(call, told));
                     }
                     Effect::None => return Err(refusal(call, &status)),
                     Effect::Retry => {}
-                    Effect::Unknown => told.may_have_happened |= call.ask.is_some(),
+                    Effect::Unknown => told.may_have_happened |= call.check_command.is_some(),
                 }
             }
-            told.is_not_known &= connected;
-            let is_hopeless = told.is_not_known || !connected && told.last.is_none();
-            if is_hopeless || Instant::now() + CLI_RETRY_PAUSE >= deadline {
+            told.is_unimplemented &= connected;
+            let is_hopeless = told.is_unimplemented || !connected && told.last_error.is_none();
+            if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
                 return Err(self.give_up(call, told));
             }
-            sleep(CLI_RETRY_PAUSE).await;
+            sleep(CLI_RETRY_DELAY).await;
         }
     }
 
-    fn give_up(&self, call: &Call, told: Told) -> Failure {
-        let within = humantime::format_duration(self.within);
+    fn give_up(&self, call: &Call, told: Attempts) -> Failure {
+        let within = humantime::format_duration(self.timeout);
         let asked = self.addresses.join(", ");
-        let code = match (told.may_have_happened, &told.last) {
+        let code = match (told.may_have_happened, &told.last_error) {
             (true, _) => Code::OutcomeUnknown,
-            (false, Some(_)) if told.is_not_known => Code::Failed,
+            (false, Some(_)) if told.is_unimplemented => Code::Failed,
             (false, Some(_)) => Code::TimedOut,
             (false, None) => Code::Unreachable,
         };
-        let last = told.last.unwrap_or(asked.clone());
+        let last = told.last_error.unwrap_or(asked.clone());
         match code {
-            _ if told.is_not_known => Failure::new(
+            _ if told.is_unimplemented => Failure::new(
                 code,
-                format!("{}: the server does not implement this call; {last}", call.doing),
+                format!("{}: the server does not implement this call; {last}", call.action),
                 format!("check that {} is the right port, and that the node runs the same version", self.flag),
             ),
             Code::OutcomeUnknown => Failure::new(
                 code,
-                format!("{}: outcome unknown after {within} ({last})", call.doing),
+                format!("{}: outcome unknown after {within} ({last})", call.action),
                 format!(
                     "it is safe to retry: {}; or check with: {}",
-                    call.again.as_deref().unwrap_or("repeat the command"),
-                    call.ask.as_deref().unwrap_or_default()
+                    call.retry_command.as_deref().unwrap_or("repeat the command"),
+                    call.check_command.as_deref().unwrap_or_default()
                 ),
             ),
             Code::TimedOut => Failure::new(
                 code,
-                format!("{}: not done within {within}; last response from {last}", call.doing),
+                format!("{}: not done within {within}; last response from {last}", call.action),
                 format!(
                     "find the leader with `stampede status` and retry with its address in {}, or increase --timeout",
                     self.flag
@@ -179,7 +179,7 @@ impl Servers {
             ),
             _ => Failure::new(
                 code,
-                format!("{}: cannot connect to {asked}", call.doing),
+                format!("{}: cannot connect to {asked}", call.action),
                 format!("check that a node is running there, or specify others with {} host:port,host:port", self.flag),
             ),
         }
@@ -200,17 +200,18 @@ const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
 const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
 
 /// Whether this is a refusal of `Init`, which does not reveal what an earlier attempt did.
-fn is_of_an_init(status: &Status) -> bool {
+fn is_init_refusal(status: &Status) -> bool {
     [ALREADY_INITIALIZED, MEMBERS_INVALID].contains(&reason_of(status).as_str())
 }
 
 /// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
-const OF_MEMBERS: [&str; 5] = ["CHANGE_IN_PROGRESS", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
+const MEMBERSHIP_REFUSALS: [&str; 5] =
+    ["CHANGE_IN_PROGRESS", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
 
 /// Whether the refusal is transient, so that an earlier attempt still in flight may yet succeed.
-fn may_yet_be_done(status: &Status) -> bool {
+fn is_transient_refusal(status: &Status) -> bool {
     let reason = reason_of(status);
-    OF_MEMBERS.contains(&reason.as_str()) || Refusal::of_reason(&reason, "").is_some_and(Refusal::may_pass)
+    MEMBERSHIP_REFUSALS.contains(&reason.as_str()) || Refusal::of_reason(&reason, "").is_some_and(Refusal::may_pass)
 }
 
 fn reason_of(status: &Status) -> String {
@@ -219,11 +220,11 @@ fn reason_of(status: &Status) -> String {
 
 /// Whether the call timed out without a server's reason: tonic's "Timeout expired", or our own "no
 /// response in time".
-fn is_silence(status: &Status) -> bool {
+fn is_bare_timeout(status: &Status) -> bool {
     matches!(status.code(), GrpcCode::Cancelled | GrpcCode::DeadlineExceeded) && reason_of(status).is_empty()
 }
 
-fn said(status: &Status) -> &str {
+fn message_of(status: &Status) -> &str {
     if status.message().is_empty() { status.code().description() } else { status.message() }
 }
 
@@ -247,7 +248,7 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
         .collect();
     let told = if fields.is_empty() { status.message().to_owned() } else { fields.join("; ") };
     let message =
-        if reason.is_empty() { format!("{}: {told}", call.doing) } else { format!("{}: {told} ({reason})", call.doing) };
+        if reason.is_empty() { format!("{}: {told}", call.action) } else { format!("{}: {told} ({reason})", call.action) };
     let (code, next) = match (reason.as_str(), status.code()) {
         (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "the cluster already exists: see `stampede status`"),
         (MEMBERS_INVALID, _) => {
@@ -312,7 +313,7 @@ mod tests {
 
     fn servers(addresses: &[&str]) -> Servers {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
-        Servers { addresses, flag: "--server", within: Duration::from_secs(60) }
+        Servers { addresses, flag: "--server", timeout: Duration::from_secs(60) }
     }
 
     /// A call that ends by timing out gets enough time for its attempts on a busy machine; any other
@@ -320,7 +321,7 @@ mod tests {
     fn ending_with(expected: Code, address: &str) -> Servers {
         let patient = servers(&[address]);
         let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);
-        if runs_out { Servers { within: Duration::from_secs(5), ..patient } } else { patient }
+        if runs_out { Servers { timeout: Duration::from_secs(5), ..patient } } else { patient }
     }
 
     fn write() -> Call {
@@ -416,7 +417,7 @@ mod tests {
         let read = Call::read("reading");
         let result = short.call::<()>(&read, async |attempt| {
             let told = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
-            assert!(attempt.within <= short.within, "{told}");
+            assert!(attempt.timeout <= short.timeout, "{told}");
             Err(with_effect("retry"))
         });
         assert_eq!(result.await.unwrap_err().code, Code::TimedOut);
@@ -425,10 +426,10 @@ mod tests {
     #[test]
     fn timeout_does_not_hide_the_servers_reason() {
         for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time")] {
-            let mut told = Told::default();
-            told.hear("a:1", &with_effect("retry"));
-            told.hear("b:1", &silence);
-            assert_eq!(told.last.as_deref(), Some("a:1: told"));
+            let mut told = Attempts::default();
+            told.record("a:1", &with_effect("retry"));
+            told.record("b:1", &silence);
+            assert_eq!(told.last_error.as_deref(), Some("a:1: told"));
         }
     }
 

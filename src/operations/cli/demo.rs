@@ -121,7 +121,7 @@ impl Demo {
 
     fn admins(&self) -> Servers {
         let addresses = (1..=NODES).map(|id| format!("127.0.0.1:{}", Ports::of(id, self.port_base).admin)).collect();
-        Servers { addresses, flag: "--admin", within: START_TIMEOUT }
+        Servers { addresses, flag: "--admin", timeout: START_TIMEOUT }
     }
 
     /// Sets up the cluster, and runs until all nodes have exited.
@@ -140,7 +140,7 @@ impl Demo {
             payment_window_ms: 24 * 60 * 60 * 1_000,
         };
         self.admins().call(&call, async |to| Client::new(to.channel()).open_series(to.request(series.clone())).await).await?;
-        print_line(&what_to_try(&self.folder, self.port_base));
+        print_line(&instructions(&self.folder, self.port_base));
         self.watch().await
     }
 
@@ -255,7 +255,7 @@ fn config_text(id: u16, base: u16) -> String {
     )
 }
 
-fn what_to_try(folder: &Path, base: u16) -> String {
+fn instructions(folder: &Path, base: u16) -> String {
     let list = |port: fn(Ports) -> u16| {
         let all: Vec<String> = (1..=NODES).map(|id| format!("127.0.0.1:{}", port(Ports::of(id, base)))).collect();
         all.join(",")

@@ -106,11 +106,11 @@ struct Global {
 
 impl Global {
     fn servers(&self) -> Servers {
-        Servers { addresses: self.server.clone(), flag: "--server", within: self.timeout }
+        Servers { addresses: self.server.clone(), flag: "--server", timeout: self.timeout }
     }
 
     fn admins(&self) -> Servers {
-        Servers { addresses: self.admin.clone(), flag: "--admin", within: self.timeout }
+        Servers { addresses: self.admin.clone(), flag: "--admin", timeout: self.timeout }
     }
 }
 
@@ -201,7 +201,7 @@ enum Command {
 pub fn run() -> ExitCode {
     // clap reports usage errors itself, and exits with 2.
     let cli = Cli::parse();
-    match dispatch(cli).and_then(|()| output::all_written()) {
+    match dispatch(cli).and_then(|()| output::check_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             // The write may fail if the log volume is full. A supervisor still gets the exit code.

@@ -12,7 +12,7 @@ use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
 
 use super::exit::{Code, Failure};
-use crate::limits::{LOOK_EVERY_MAX, LOOK_EVERY_MIN};
+use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Format {
@@ -48,7 +48,7 @@ pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Recor
 ///
 /// # Errors
 /// Fails if standard output is closed or cannot be written.
-pub(super) fn print_look(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
+pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
     let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
     let text = match format {
         Format::Table => format!("{clear}{}\n", table(columns, &records)),
@@ -59,13 +59,13 @@ pub(super) fn print_look(format: Format, columns: &[&str], records: Vec<Record>)
 }
 
 /// Parses a refresh interval.
-pub(super) fn parse_every(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
     let every = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    if (LOOK_EVERY_MIN..=LOOK_EVERY_MAX).contains(&every) {
+    if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
         return Ok(every);
     }
     let shown = |duration| humantime::format_duration(duration).to_string();
-    Err(format!("must be {} to {}", shown(LOOK_EVERY_MIN), shown(LOOK_EVERY_MAX)))
+    Err(format!("must be {} to {}", shown(REFRESH_INTERVAL_MIN), shown(REFRESH_INTERVAL_MAX)))
 }
 
 fn table(columns: &[&str], records: &[Record]) -> String {
@@ -93,16 +93,16 @@ fn object(record: Record) -> Value {
 }
 
 /// Suffix of keys whose value is a timestamp.
-const TIME: &str = "_at_ms";
+const TIMESTAMP_SUFFIX: &str = "_at_ms";
 
 pub(super) fn header(name: &str) -> &str {
-    name.strip_suffix("_ms").filter(|_| name.ends_with(TIME)).unwrap_or(name)
+    name.strip_suffix("_ms").filter(|_| name.ends_with(TIMESTAMP_SUFFIX)).unwrap_or(name)
 }
 
 fn cell(name: &str, value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
-        Value::Number(ms) if name.ends_with(TIME) => ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string()),
+        Value::Number(ms) if name.ends_with(TIMESTAMP_SUFFIX) => ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string()),
         Value::String(text) => text.clone(),
         Value::Array(values) => values.iter().map(|value| cell(name, value)).collect::<Vec<_>>().join(" "),
         other => other.to_string(),
@@ -148,24 +148,24 @@ pub(super) fn write(text: &str) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).inspect_err(|error| {
         if error.kind() != io::ErrorKind::BrokenPipe {
-            UNWRITTEN.get_or_init(|| error.to_string());
+            WRITE_ERROR.get_or_init(|| error.to_string());
         }
     })
 }
 
 /// First error on standard output other than a closed pipe, such as a full disk.
-static UNWRITTEN: OnceLock<String> = OnceLock::new();
+static WRITE_ERROR: OnceLock<String> = OnceLock::new();
 
 /// # Errors
 /// Fails if some earlier output could not be written.
-pub(super) fn all_written() -> Result<(), Failure> {
-    let Some(error) = UNWRITTEN.get() else { return Ok(()) };
+pub(super) fn check_written() -> Result<(), Failure> {
+    let Some(error) = WRITE_ERROR.get() else { return Ok(()) };
     let message = format!("cannot write to standard output: {error}");
     Err(Failure::new(Code::Failed, message, "send the output to a disk with free space; the command itself took effect"))
 }
 
 /// Prompts on the terminal and returns the reply, or `None` if there is no terminal.
-pub(super) fn ask(question: &str) -> Option<String> {
+pub(super) fn prompt(question: &str) -> Option<String> {
     io::stdin().is_terminal().then(|| {
         eprintln!("{question}");
         let mut line = String::new();
@@ -196,11 +196,11 @@ mod tests {
 
     #[test]
     fn refresh_interval_is_bounded() {
-        assert_eq!(parse_every("2s"), Ok(Duration::from_secs(2)));
+        assert_eq!(parse_interval("2s"), Ok(Duration::from_secs(2)));
         for out in ["99ms", "0s", "61m"] {
-            assert_eq!(parse_every(out).unwrap_err(), "must be 100ms to 1h");
+            assert_eq!(parse_interval(out).unwrap_err(), "must be 100ms to 1h");
         }
-        assert!(parse_every("soon").is_err());
+        assert!(parse_interval("soon").is_err());
     }
 
     #[test]

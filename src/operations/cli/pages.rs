@@ -20,7 +20,7 @@ pub(super) struct Page {
 pub(super) struct Printed {
     pub(super) records: usize,
     /// Whether the limit left out further records.
-    pub(super) are_more: bool,
+    pub(super) has_more: bool,
 }
 
 /// Returns the page size to request: one more than the limit, to detect whether there are more.
@@ -51,18 +51,18 @@ async fn print_to(
     mut page: impl AsyncFnMut(String) -> Result<Page, Failure>,
 ) -> Result<Option<Printed>, Failure> {
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
-    let (mut lines, mut page_token) = (Lines::new(format, columns), String::new());
+    let (mut lines, mut page_token) = (ListRenderer::new(format, columns), String::new());
     loop {
-        let Page { mut records, next_page_token } = page(page_token).await.map_err(|failure| lines.broken_off(failure))?;
+        let Page { mut records, next_page_token } = page(page_token).await.map_err(|failure| lines.interrupted(failure))?;
         let are_more = records.len() > left;
         records.truncate(left);
         left -= records.len();
         let is_last = are_more || next_page_token.is_empty();
-        if write(&lines.of(records, is_last)).is_err() {
+        if write(&lines.render(records, is_last)).is_err() {
             return Ok(None);
         }
         if is_last {
-            return Ok(Some(Printed { records: lines.printed, are_more }));
+            return Ok(Some(Printed { records: lines.printed, has_more: are_more }));
         }
         page_token = next_page_token;
     }
@@ -70,7 +70,7 @@ async fn print_to(
 
 /// Renders a list page by page. The text is the same as if it were rendered at once, except that
 /// table columns may widen on later pages.
-struct Lines<'a> {
+struct ListRenderer<'a> {
     format: Format,
     columns: &'a [&'a str],
     printed: usize,
@@ -78,12 +78,12 @@ struct Lines<'a> {
     widths: Vec<u16>,
 }
 
-impl<'a> Lines<'a> {
+impl<'a> ListRenderer<'a> {
     fn new(format: Format, columns: &'a [&'a str]) -> Self {
         Self { format, columns, printed: 0, widths: vec![0; columns.len()] }
     }
 
-    fn of(&mut self, records: Vec<Record>, is_last: bool) -> String {
+    fn render(&mut self, records: Vec<Record>, is_last: bool) -> String {
         let (is_first, is_empty) = (self.printed == 0, records.is_empty());
         self.printed += records.len();
         match self.format {
@@ -110,7 +110,7 @@ impl<'a> Lines<'a> {
         format!("{}\n", table.trim_fmt())
     }
 
-    fn broken_off(&self, failure: Failure) -> Failure {
+    fn interrupted(&self, failure: Failure) -> Failure {
         if self.printed == 0 {
             return failure;
         }
@@ -155,9 +155,10 @@ mod tests {
 
     /// Renders these pages as one text.
     fn text(format: Format, pages: &[&[&str]]) -> String {
-        let mut lines = Lines::new(format, &COLUMNS);
-        let of =
-            |(number, page): (usize, &&[&str])| lines.of(page.iter().map(|id| record(id)).collect(), number + 1 == pages.len());
+        let mut lines = ListRenderer::new(format, &COLUMNS);
+        let of = |(number, page): (usize, &&[&str])| {
+            lines.render(page.iter().map(|id| record(id)).collect(), number + 1 == pages.len())
+        };
         pages.iter().enumerate().map(of).collect()
     }
 
@@ -208,7 +209,7 @@ mod tests {
             if written.borrow().lines().count() > read { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(()) }
         };
         let printed = print_to(write, Format::Table, &COLUMNS, limit, page).await;
-        (asked.get(), printed.map(|printed| printed.map(|printed| (printed.records, printed.are_more))))
+        (asked.get(), printed.map(|printed| printed.map(|printed| (printed.records, printed.has_more))))
     }
 
     #[tokio::test]

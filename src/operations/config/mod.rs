@@ -23,6 +23,9 @@ pub use schema::{Advertise, Cluster, Config, Gateways, Listen, Log, Node, Raft, 
 pub use size::Size;
 pub use value::{LogFormat, LogLevel, MemberAddresses};
 
+#[doc(hidden)]
+pub use crate::aliases::operations_config::*;
+
 /// All problems found in a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", .problems.join("\n"))]
@@ -38,14 +41,14 @@ impl From<String> for ConfigError {
 
 /// A validated configuration, with the source of each value.
 #[derive(Debug, Clone)]
-pub struct Loaded {
+pub struct LoadedConfig {
     pub config: Config,
     values: layers::Values,
     /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
 }
 
-impl Loaded {
+impl LoadedConfig {
     /// Returns the files that supply at least one effective value.
     #[must_use]
     pub fn files(&self) -> BTreeSet<PathBuf> {
@@ -57,12 +60,12 @@ impl Loaded {
 ///
 /// # Errors
 /// Each problem names the key, the limit, and the file, variable or flag at fault.
-pub fn load(sources: &Sources) -> Result<Loaded, ConfigError> {
+pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     let mut values = layers::merge(sources)?;
     values.fill_defaults()?;
     let config = Config::from_values(&values);
     let warnings = check::check(&config)?;
-    Ok(Loaded { config, values, warnings })
+    Ok(LoadedConfig { config, values, warnings })
 }
 
 #[cfg(test)]

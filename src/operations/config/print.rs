@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::Loaded;
+use super::LoadedConfig;
 use super::schema::{KEYS, Key, SECTIONS};
 
 /// Returns every key with its description, bounds and default. The result is a valid file, except
@@ -24,7 +24,7 @@ pub fn reference() -> String {
 
 /// Returns the effective configuration as a valid file.
 #[must_use]
-pub fn effective(loaded: &Loaded, show_origin: bool) -> String {
+pub fn effective(loaded: &LoadedConfig, show_origin: bool) -> String {
     print(|key, text| {
         let (value, origin) = loaded.values.with_origin(key.name).expect("a loaded configuration has a value for every key");
         let _ = write!(text, "{} = {}", field(key), value.print());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::*;
 
 /// The minimal configuration: only the required keys.
-const LEAST: &str = r#"
+const MINIMAL: &str = r#"
     [node]
     id = 1
     data_dir = "data"
@@ -32,14 +32,15 @@ impl Files {
 
 fn problems_of(more: &str) -> Vec<String> {
     let files = Files::new();
-    let sources = Sources { files: vec![files.file("least.toml", LEAST), files.file("more.toml", more)], ..Sources::default() };
+    let sources =
+        Sources { files: vec![files.file("least.toml", MINIMAL), files.file("more.toml", more)], ..Sources::default() };
     load(&sources).map_or_else(|error| error.problems, |_| Vec::new())
 }
 
-fn with_flags(flags: &[&str]) -> Result<Loaded, ConfigError> {
+fn with_flags(flags: &[&str]) -> Result<LoadedConfig, ConfigError> {
     let files = Files::new();
     let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-    load(&Sources { files: vec![files.file("least.toml", LEAST)], flags, ..Sources::default() })
+    load(&Sources { files: vec![files.file("least.toml", MINIMAL)], flags, ..Sources::default() })
 }
 
 #[test]
@@ -47,7 +48,7 @@ fn later_source_wins_for_each_key() {
     let files = Files::new();
     let mut sources = Sources {
         files: vec![
-            files.file("shared.toml", &format!("{LEAST}\n[raft]\nheartbeat = \"20ms\"\nelection_timeout_min = \"90ms\"")),
+            files.file("shared.toml", &format!("{MINIMAL}\n[raft]\nheartbeat = \"20ms\"\nelection_timeout_min = \"90ms\"")),
             files.file("node.toml", "[raft]\nheartbeat = \"21ms\""),
         ],
         ..Sources::default()
@@ -67,7 +68,7 @@ fn later_source_wins_for_each_key() {
 #[test]
 fn relative_path_is_resolved_against_its_file() {
     let files = Files::new();
-    let config = load(&Sources { files: vec![files.file("least.toml", LEAST)], ..Sources::default() }).unwrap().config;
+    let config = load(&Sources { files: vec![files.file("least.toml", MINIMAL)], ..Sources::default() }).unwrap().config;
     assert_eq!(config.node.data_dir, files.0.path().join("data"));
 }
 
@@ -84,7 +85,7 @@ fn unknown_key_error_names_file_and_valid_keys() {
 #[test]
 fn unknown_variable_is_rejected_and_client_variables_are_ignored() {
     let files = Files::new();
-    let mut sources = Sources { files: vec![files.file("least.toml", LEAST)], ..Sources::default() };
+    let mut sources = Sources { files: vec![files.file("least.toml", MINIMAL)], ..Sources::default() };
     sources.environment = vec![("STAMPEDE_SERVER".into(), "127.0.0.1:1".into())];
     load(&sources).unwrap();
     sources.environment = vec![("STAMPEDE_RAFT__HEARTBEATS".into(), "1ms".into())];

@@ -4,12 +4,12 @@ use std::fmt;
 
 use super::US_PER_SECOND;
 use super::page::Page;
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::metrics::Metrics;
 use crate::consensus::{NodeStatus, Role};
-use crate::operations::status_watcher::Seen;
+use crate::operations::status_watcher::StatusWatcher;
 use crate::storage::LogPosition;
-use crate::storage::log::LogTimes;
+use crate::storage::log::LogLatencies;
 
 const ROLES: [(Role, &str); 6] = [
     (Role::Uninitialized, "uninitialized"),
@@ -21,7 +21,7 @@ const ROLES: [(Role, &str); 6] = [
 ];
 
 /// `unheard` is the number of other voters that this node, as leader, cannot reach.
-pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: usize, seen: &Seen) -> fmt::Result {
+pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: usize, seen: &StatusWatcher) -> fmt::Result {
     page.gauges(
         "stampede_raft_state",
         "Raft role: 1 for the current one",
@@ -70,7 +70,7 @@ pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: us
 }
 
 /// Encodes what this node knows of each member.
-pub(super) fn encode_members(page: &mut Page<'_>, status: &NodeStatus, seen: &Seen) -> fmt::Result {
+pub(super) fn encode_members(page: &mut Page<'_>, status: &NodeStatus, seen: &StatusWatcher) -> fmt::Result {
     let peers = seen.peers(status);
     let last = status.last_log_index.unwrap_or(0);
     // Only the leader knows; elsewhere the series stay, at 0.
@@ -110,7 +110,7 @@ fn clock_ahead_seconds(status: &NodeStatus, node_id: u64) -> f64 {
 }
 
 /// Encodes the results for this node's own clients.
-pub(super) fn encode_answers(page: &mut Page<'_>, metrics: &Metrics) -> fmt::Result {
+pub(super) fn encode_client_results(page: &mut Page<'_>, metrics: &Metrics) -> fmt::Result {
     page.counters(
         "stampede_duplicates_suppressed",
         "Duplicate commands that got the stored result",
@@ -146,12 +146,12 @@ pub(super) fn encode_work(page: &mut Page<'_>, metrics: &Metrics) -> fmt::Result
     page.counters(
         "stampede_admission_shed",
         "Calls shed because the queue or concurrency limit of their priority class was reached",
-        Class::ALL.map(|class| ([("class", class.name())], metrics.shed.of(class).get())),
+        PriorityClass::ALL.map(|class| ([("class", class.name())], metrics.shed.of(class).get())),
     )?;
     page.counters(
         "stampede_admission_not_in_time",
         "Calls admitted but not proposed before their deadline",
-        Class::ALL.map(|class| ([("class", class.name())], metrics.not_in_time.of(class).get())),
+        PriorityClass::ALL.map(|class| ([("class", class.name())], metrics.not_in_time.of(class).get())),
     )?;
     page.counter(
         "stampede_admission_disk_low",
@@ -161,12 +161,12 @@ pub(super) fn encode_work(page: &mut Page<'_>, metrics: &Metrics) -> fmt::Result
     page.gauges(
         "stampede_admission_queue_commands_max",
         "Total queue length up to which a priority class is admitted",
-        Class::ALL.map(|class| ([("class", class.name())], class.queue_commands_max() as u64)),
+        PriorityClass::ALL.map(|class| ([("class", class.name())], class.queue_commands_max() as u64)),
     )?;
     page.gauges(
         "stampede_admission_queued_commands",
         "Commands waiting to be proposed, by priority class; a stream's commands queue behind its earlier ones",
-        Class::ALL.map(|class| ([("class", class.name())], metrics.queued_commands.of(class))),
+        PriorityClass::ALL.map(|class| ([("class", class.name())], metrics.queued_commands.of(class))),
     )?;
     page.counter("stampede_raft_commands_answered", "Commands that got a reply", metrics.commands_answered.get())?;
     page.gauge("stampede_raft_proposals_queued_commands", "Commands waiting to be proposed", metrics.queued_commands.get())?;
@@ -201,7 +201,7 @@ pub(super) fn encode_work(page: &mut Page<'_>, metrics: &Metrics) -> fmt::Result
 }
 
 /// Encodes the latency of each stage of a write, and of snapshots.
-pub(super) fn encode_times(page: &mut Page<'_>, metrics: &Metrics, log: &LogTimes) -> fmt::Result {
+pub(super) fn encode_latencies(page: &mut Page<'_>, metrics: &Metrics, log: &LogLatencies) -> fmt::Result {
     page.histogram("stampede_raft_batch_commands", "Commands in one entry or forwarded batch", &metrics.batch_commands, 1.0)?;
     page.histogram(
         "stampede_raft_proposal_queue_duration_seconds",

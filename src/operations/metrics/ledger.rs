@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use super::LedgerFigures;
+use super::LedgerStats;
 use super::page::Page;
 
-pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
+pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
     let (totals, payments) = (&figures.totals, &figures.totals.payments);
     page.gauges(
         "stampede_orders",
@@ -49,7 +49,7 @@ pub(super) fn encode(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Resul
     encode_series(page, figures)
 }
 
-fn encode_money(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
+fn encode_money(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
     let totals = &figures.totals;
     let due = || figures.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
     page.gauges(
@@ -79,7 +79,7 @@ fn encode_money(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
     page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
 }
 
-fn encode_series(page: &mut Page<'_>, figures: &LedgerFigures) -> fmt::Result {
+fn encode_series(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
     let all = || figures.series.iter().map(|series| ([("series", series.code.as_str())], series));
     page.counters(
         "stampede_serials_issued",

@@ -27,16 +27,19 @@ use prometheus_client::registry::Registry;
 use self::page::Page;
 pub use self::runtimes::Runtimes;
 use super::health::{Check, Lifecycle};
-use super::status_watcher::Seen;
-use super::storage_stats::Figures;
+use super::status_watcher::StatusWatcher;
+use super::storage_stats::StorageStatsCache;
 use crate::consensus::NodeStatus;
 use crate::counters::Histogram;
 use crate::domain::{LedgerTime, Series, Totals};
-use crate::storage::log::LogTimes;
+use crate::storage::log::LogLatencies;
 use crate::storage::{RefundsDue, StorageError};
-use crate::transport::gateways::NoticeMetrics;
-use crate::transport::peers::PeerFigures;
+use crate::transport::gateways::WebhookMetrics;
+use crate::transport::peers::PeerMetrics;
 use crate::transport::{CallMetrics, OnStorageError};
+
+#[doc(hidden)]
+pub use crate::aliases::operations_metrics::*;
 
 /// Recorded in microseconds, shown in seconds.
 const US_PER_SECOND: f64 = 1e6;
@@ -51,11 +54,11 @@ pub trait Observed: Send + Sync + 'static {
     ///
     /// # Errors
     /// The ledger could not be read.
-    fn ledger(&self) -> Result<LedgerFigures, StorageError>;
+    fn ledger(&self) -> Result<LedgerStats, StorageError>;
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct LedgerFigures {
+pub struct LedgerStats {
     pub totals: Totals,
     pub series: Vec<Series>,
     pub refunds_due: RefundsDue,
@@ -64,7 +67,7 @@ pub struct LedgerFigures {
 
 /// Identity of this node and its cluster, as label values.
 #[derive(Debug, Clone)]
-pub struct Names {
+pub struct NodeLabels {
     pub node_id: String,
     pub node_name: String,
     pub cluster_id: String,
@@ -74,18 +77,18 @@ pub struct Names {
 pub struct Metrics<O> {
     pub observed: O,
     /// A function, because the cluster's id and name are only known after `init`.
-    pub names: Box<dyn Fn() -> Names + Send + Sync>,
+    pub names: Box<dyn Fn() -> NodeLabels + Send + Sync>,
     pub calls: Arc<CallMetrics>,
-    pub notices: Arc<NoticeMetrics>,
-    pub peers: Arc<PeerFigures>,
+    pub notices: Arc<WebhookMetrics>,
+    pub peers: Arc<PeerMetrics>,
     pub runtimes: Runtimes,
-    pub log_times: Arc<LogTimes>,
+    pub log_times: Arc<LogLatencies>,
     /// Sampled periodically by a background task.
-    pub figures: Arc<Figures>,
+    pub figures: Arc<StorageStatsCache>,
     /// Microseconds that each earlier scrape took.
     pub scrape_us: Histogram,
     pub lifecycle: Arc<Lifecycle>,
-    pub seen: Arc<Seen>,
+    pub seen: Arc<StatusWatcher>,
     /// See `node.disk_floor`.
     pub disk_floor_bytes: u64,
     /// Unix milliseconds.
@@ -108,7 +111,7 @@ impl<O: Observed> Metrics<O> {
         })?;
         let status = self.observed.status();
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Moment { metrics: self.clone(), status, figures, names: (self.names)() }));
+        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, figures, names: (self.names)() }));
         let mut page = String::new();
         text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
         self.scrape_us.record_us(begun.elapsed());
@@ -122,20 +125,20 @@ impl<O: Observed> Metrics<O> {
 }
 
 /// The values of one page, taken together.
-struct Moment<O> {
+struct Scrape<O> {
     metrics: Arc<Metrics<O>>,
     status: NodeStatus,
-    figures: LedgerFigures,
-    names: Names,
+    figures: LedgerStats,
+    names: NodeLabels,
 }
 
-impl<O> fmt::Debug for Moment<O> {
+impl<O> fmt::Debug for Scrape<O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Moment").field("status", &self.status).finish_non_exhaustive()
     }
 }
 
-impl<O: Observed> Collector for Moment<O> {
+impl<O: Observed> Collector for Scrape<O> {
     fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
         let mut page = Page::new(encoder);
         self.encode_identity(&mut page)?;
@@ -143,9 +146,9 @@ impl<O: Observed> Collector for Moment<O> {
         let observed = &self.metrics.observed;
         consensus::encode_state(&mut page, &self.status, observed.unheard_voters(), &self.metrics.seen)?;
         consensus::encode_members(&mut page, &self.status, &self.metrics.seen)?;
-        consensus::encode_answers(&mut page, observed.counters())?;
+        consensus::encode_client_results(&mut page, observed.counters())?;
         consensus::encode_work(&mut page, observed.counters())?;
-        consensus::encode_times(&mut page, observed.counters(), &self.metrics.log_times)?;
+        consensus::encode_latencies(&mut page, observed.counters(), &self.metrics.log_times)?;
         peers::encode(&mut page, &self.metrics.seen.peers(&self.status), &self.metrics.peers)?;
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
@@ -162,7 +165,7 @@ impl<O: Observed> Collector for Moment<O> {
     }
 }
 
-impl<O: Observed> Moment<O> {
+impl<O: Observed> Scrape<O> {
     fn encode_identity(&self, page: &mut Page<'_>) -> fmt::Result {
         let build = [
             ("version", env!("CARGO_PKG_VERSION")),

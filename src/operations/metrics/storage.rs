@@ -6,8 +6,8 @@ use std::fmt;
 use super::Metrics;
 use super::page::{Page, as_f64};
 use crate::consensus::NodeStatus;
-use crate::operations::storage_stats::Figures;
-use crate::storage::StoreFigures;
+use crate::operations::storage_stats::StorageStatsCache;
+use crate::storage::StoreStats;
 
 pub(super) fn encode_disk<O>(page: &mut Page<'_>, metrics: &Metrics<O>, status: &NodeStatus) -> fmt::Result {
     let disk = metrics.figures.last().disk;
@@ -25,14 +25,14 @@ pub(super) fn encode_disk<O>(page: &mut Page<'_>, metrics: &Metrics<O>, status: 
     )
 }
 
-pub(super) fn encode(page: &mut Page<'_>, figures: &Figures) -> fmt::Result {
+pub(super) fn encode(page: &mut Page<'_>, figures: &StorageStatsCache) -> fmt::Result {
     let last = figures.last();
     page.gauge(
         "stampede_storage_asked_timestamp_seconds",
         "Unix time of the last successful sample of storage statistics; 0 if there is none",
         as_f64(last.at_ms) / 1e3,
     )?;
-    let mut gauges = |name: &str, help: &str, of: fn(&StoreFigures) -> u64| {
+    let mut gauges = |name: &str, help: &str, of: fn(&StoreStats) -> u64| {
         page.gauges(name, help, [([("store", "log")], of(&last.log)), ([("store", "ledger")], of(&last.ledger))])
     };
     gauges("stampede_storage_tables_bytes", "Size of a store's table files", |store| store.tables_bytes)?;

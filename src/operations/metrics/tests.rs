@@ -7,7 +7,7 @@ use crate::operations::health::tests::healthy;
 
 struct Fresh {
     counters: crate::consensus::Metrics,
-    ledger: Result<LedgerFigures, StorageError>,
+    ledger: Result<LedgerStats, StorageError>,
 }
 
 impl Observed for Fresh {
@@ -23,17 +23,17 @@ impl Observed for Fresh {
         0
     }
 
-    fn ledger(&self) -> Result<LedgerFigures, StorageError> {
+    fn ledger(&self) -> Result<LedgerStats, StorageError> {
         self.ledger.clone()
     }
 }
 
 fn page() -> String {
-    render(Ok(LedgerFigures::default()), Arc::new(|error| panic!("{error}"))).unwrap()
+    render(Ok(LedgerStats::default()), Arc::new(|error| panic!("{error}"))).unwrap()
 }
 
-fn render(ledger: Result<LedgerFigures, StorageError>, on_storage_error: OnStorageError) -> Result<String, String> {
-    let names = Names { node_id: "2".into(), node_name: "b".into(), cluster_id: String::new(), cluster_name: "c".into() };
+fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorageError) -> Result<String, String> {
+    let names = NodeLabels { node_id: "2".into(), node_name: "b".into(), cluster_id: String::new(), cluster_name: "c".into() };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let metrics = Metrics {
         observed: Fresh { counters: crate::consensus::Metrics::default(), ledger },
@@ -46,7 +46,7 @@ fn render(ledger: Result<LedgerFigures, StorageError>, on_storage_error: OnStora
         figures: Arc::default(),
         scrape_us: Histogram::default(),
         lifecycle: Arc::default(),
-        seen: Arc::new(Seen::new([1, 3])),
+        seen: Arc::new(StatusWatcher::new([1, 3])),
         disk_floor_bytes: 0,
         started_at_ms: 1_500,
         features: String::new(),
@@ -197,7 +197,7 @@ The name, type, unit, kind and labels of each metric here are a contract.
 
 fn metrics_md() -> String {
     let page =
-        render(Ok(LedgerFigures { series: vec![a_series()], ..LedgerFigures::default() }), Arc::new(|error| panic!("{error}")));
+        render(Ok(LedgerStats { series: vec![a_series()], ..LedgerStats::default() }), Arc::new(|error| panic!("{error}")));
     let page = page.unwrap();
     let of_the_ledger = types(&ledger_page());
     let mut text = METRICS_MD_HEAD.to_owned();
@@ -235,14 +235,14 @@ fn a_series() -> Series {
 /// What comes of the ledger, alone.
 fn ledger_page() -> String {
     #[derive(Debug)]
-    struct Ledger(LedgerFigures);
+    struct Ledger(LedgerStats);
     impl Collector for Ledger {
         fn encode(&self, encoder: DescriptorEncoder) -> fmt::Result {
             ledger::encode(&mut Page::new(encoder), &self.0)
         }
     }
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(Ledger(LedgerFigures::default())));
+    registry.register_collector(Box::new(Ledger(LedgerStats::default())));
     let mut page = String::new();
     text::encode(&mut page, &registry).unwrap();
     page

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use super::page::Page;
-use crate::transport::gateways::{NoticeMetrics, OTHER_GATEWAY, Outcome, Source};
+use crate::transport::gateways::{OTHER_GATEWAY, Outcome, Source, WebhookMetrics};
 
-pub(super) fn encode(page: &mut Page<'_>, notices: &NoticeMetrics) -> fmt::Result {
+pub(super) fn encode(page: &mut Page<'_>, notices: &WebhookMetrics) -> fmt::Result {
     let all = Source::ALL.into_iter().flat_map(|source| {
         Outcome::ALL.map(|outcome| {
             let labels = [("gateway", source.name()), ("outcome", outcome.name())];

@@ -13,7 +13,7 @@ use crate::operations::exit::{Code, Failure};
 use crate::proto::raft::JoinToken;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, StorageError};
-use crate::transport::peers::contact::{self, ReachedAt};
+use crate::transport::peers::contact::{self, AdvertisedAddresses};
 use crate::transport::peers::{Ban, token};
 
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the node with `stampede node --join \
@@ -25,16 +25,19 @@ const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member
 /// # Errors
 /// The configuration, the token and the directory contradict each other, a member rejected the
 /// token, or the disk failed.
-pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<DataDir>, ReachedAt), Failure> {
+pub(super) async fn resolve_identity(
+    config: &Config,
+    join: Option<&str>,
+) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
-    let at = reached_at(config)?;
+    let at = advertised_addresses(config)?;
     let path = config.node.data_dir.clone();
     let found = DataDir::identity_at(&path).map_err(|error| fatal::of_storage(&error))?;
     if let (Some(found), Some(join)) = (&found, &join)
         && !found.cluster_id.is_empty()
         && found.cluster_id != join.cluster_id
     {
-        return Err(foreign(&path, found, join));
+        return Err(foreign_cluster(&path, found, join));
     }
     let is_bound = found.as_ref().is_some_and(|found| !found.cluster_id.is_empty());
     match (config.node.id, found, join) {
@@ -44,7 +47,7 @@ pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<D
             let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
             Err(Failure::new(Code::StorageUnusable, message, "empty the directory, and retry with the same --join TOKEN"))
         }
-        (0, _, Some(join)) => admitted(config, &join, at).await,
+        (0, _, Some(join)) => join_with_token(config, &join, at).await,
         (0, _, None) => {
             let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
@@ -57,7 +60,7 @@ pub(super) async fn whoami(config: &Config, join: Option<&str>) -> Result<(Arc<D
     }
 }
 
-fn foreign(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
+fn foreign_cluster(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
     let message = format!(
         "{} belongs to node {} of cluster {} ({}), but the token is for cluster {} ({})",
         path.display(),
@@ -75,7 +78,11 @@ fn foreign(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {
 }
 
 /// Requests an id from the cluster, and persists it before the node acts under that id.
-async fn admitted(config: &Config, join: &JoinToken, at: ReachedAt) -> Result<(Arc<DataDir>, ReachedAt), Failure> {
+async fn join_with_token(
+    config: &Config,
+    join: &JoinToken,
+    at: AdvertisedAddresses,
+) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let path = config.node.data_dir.clone();
     let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
     tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
@@ -107,9 +114,9 @@ async fn open(path: &Path, node_id: u64, cluster: Option<(String, String)>) -> R
 
 /// Returns this node's addresses from `cluster.members` if it is listed there, and otherwise the
 /// advertised ones.
-fn reached_at(config: &Config) -> Result<ReachedAt, Failure> {
+fn advertised_addresses(config: &Config) -> Result<AdvertisedAddresses, Failure> {
     if let Some(me) = config.cluster.members.iter().find(|member| member.id == config.node.id) {
-        return Ok(ReachedAt { peer: me.peer.clone(), client: me.client.clone() });
+        return Ok(AdvertisedAddresses { peer: me.peer.clone(), client: me.client.clone() });
     }
     let one = |name: &str, advertised: &str, listens: std::net::SocketAddr| match advertised {
         "" if listens.ip().is_unspecified() => {
@@ -123,17 +130,17 @@ fn reached_at(config: &Config) -> Result<ReachedAt, Failure> {
         "" => Ok(listens.to_string()),
         advertised => Ok(advertised.to_owned()),
     };
-    Ok(ReachedAt {
+    Ok(AdvertisedAddresses {
         peer: one("peer", &config.advertise.peer, config.listen.peer)?,
         client: one("client", &config.advertise.client, config.listen.client)?,
     })
 }
 
 /// Returns the failure that a permanently banned node exits with.
-pub(super) fn end_of(ban: Ban) -> Failure {
+pub(super) fn banned(ban: Ban) -> Failure {
     match ban {
         Ban::Removed(message) => removed(message),
-        Ban::Copied(message) | Ban::Foreign(message) => not_its_disk(message),
+        Ban::Copied(message) | Ban::Foreign(message) => wrong_disk(message),
     }
 }
 
@@ -142,7 +149,7 @@ pub(super) fn removed(message: String) -> Failure {
     Failure::new(Code::Removed, message, HOW_TO_JOIN)
 }
 
-pub(super) fn not_its_disk(message: String) -> Failure {
+pub(super) fn wrong_disk(message: String) -> Failure {
     tracing::error!(event = "wrong_disk", "{message}");
     Failure::new(Code::StorageUnusable, message, HOW_TO_JOIN)
 }

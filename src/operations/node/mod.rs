@@ -26,32 +26,32 @@ use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use self::ports::Ports;
-use self::stop::{Leads, StopRequests, hand_over};
-use super::config::{Config, Loaded, MemberAddresses};
+use self::stop::{LeadershipTransfer, StopRequests, hand_over};
+use super::config::{Config, LoadedConfig, MemberAddresses};
 use super::exit::{Code, Failure};
 use super::gateway_secrets;
 use super::health::Lifecycle;
-use super::metrics::{LedgerFigures, Metrics, Names, Observed, Runtimes};
+use super::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes};
 use super::serial_key::{self, KeyFile};
-use super::status_watcher::Seen;
-use super::storage_stats::Answer;
+use super::status_watcher::StatusWatcher;
+use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use crate::clock;
 use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
 use crate::counters::Histogram;
 use crate::domain::LedgerView as _;
 use crate::domain::invariants::contradictions;
-use crate::limits::{MEMBER_HEARD_WITHIN, PEERS_LOOK_INTERVAL};
+use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL};
 use crate::proto::storage::MemberNode;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
-use crate::transport::gateways::{self, NoticeMetrics};
-use crate::transport::peers::contact::{self, Named};
-use crate::transport::peers::{Dial, PeerFigures};
+use crate::transport::gateways::{self, WebhookMetrics};
+use crate::transport::peers::contact::{self, ConfiguredMembers};
+use crate::transport::peers::{DialOverrides, PeerMetrics};
 use crate::transport::{CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 
 /// Everything that lives as long as the node.
-struct Running {
+struct RunningNode {
     node: ClusterNode,
     log: RocksLog,
     data: Arc<DataDir>,
@@ -60,10 +60,10 @@ struct Running {
     storage_error: watch::Sender<Option<StorageError>>,
     /// Identity presented to peers. `init` or the join token binds it to a cluster.
     identity: ClusterIdentity,
-    peer_figures: Arc<PeerFigures>,
+    peer_metrics: Arc<PeerMetrics>,
     started: std::time::Instant,
     /// How long a member may be out of contact with the leader before it counts as unreachable.
-    answer_within: Duration,
+    contact_timeout: Duration,
 }
 
 /// Runs a node until it is asked to stop or fails.
@@ -71,7 +71,7 @@ struct Running {
 /// # Errors
 /// The node could not start, or hit a fatal error.
 pub async fn run(
-    loaded: &Loaded,
+    loaded: &LoadedConfig,
     log: &LogControl,
     join: Option<&str>,
     mut requests: StopRequests,
@@ -99,7 +99,7 @@ pub async fn run(
     }
     tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
     supervisor::notify(NotifyState::Ready);
-    let ended = live_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
+    let ended = serve_and_stop(&running, ports, &mut requests, config.node.shutdown_timeout).await;
     if ended.is_err() {
         // Closing a store on a hung disk would block the exit. Acknowledged writes are already
         // durable.
@@ -108,8 +108,13 @@ pub async fn run(
     ended
 }
 
-async fn live_and_stop(running: &Running, ports: Ports, requests: &mut StopRequests, within: Duration) -> Result<(), Failure> {
-    let (reason, mut ports) = live(running, ports, requests).await?;
+async fn serve_and_stop(
+    running: &RunningNode,
+    ports: Ports,
+    requests: &mut StopRequests,
+    within: Duration,
+) -> Result<(), Failure> {
+    let (reason, mut ports) = serve_until_stop(running, ports, requests).await?;
     tracing::info!(event = "stopping", reason, "shutting down gracefully");
     supervisor::notify(NotifyState::Stopping);
     let stopped = tokio::select! {
@@ -149,9 +154,9 @@ pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failur
     })
 }
 
-async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> {
+async fn start(config: &Config, join: Option<&str>) -> Result<RunningNode, Failure> {
     let started = std::time::Instant::now();
-    let (data, at) = join::whoami(config, join).await?;
+    let (data, at) = join::resolve_identity(config, join).await?;
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let opened = data.clone();
     let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
@@ -167,8 +172,8 @@ async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> 
     let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
     let identity = identity.reached_at(&at.peer);
     let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
-    let named = Named { members, dial: dial(config) };
-    contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::not_its_disk)?;
+    let named = ConfiguredMembers { members, dial: dial(config) };
+    contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;
     // A node that joined with a token was checked against the token, and the configured members do
     // not know it.
     if config.node.id != 0 {
@@ -179,15 +184,25 @@ async fn start(config: &Config, join: Option<&str>) -> Result<Running, Failure> 
     let node = Node::start(settings(config, node_id), log.clone(), ledger, peers, Arc::new(clock::unix_ms)).await;
     let node = node.map_err(|error| fatal::of_start(&error))?;
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
-    let answer_within = config.raft.election_timeout_max.max(MEMBER_HEARD_WITHIN);
-    Ok(Running { node, log, data, lifecycle, storage_error, identity, peer_figures, started, answer_within })
+    let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
+    Ok(RunningNode {
+        node,
+        log,
+        data,
+        lifecycle,
+        storage_error,
+        identity,
+        peer_metrics: peer_figures,
+        started,
+        contact_timeout: answer_within,
+    })
 }
 
 /// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a
 /// member at the same address under a new id.
-fn dial(config: &Config) -> Dial {
+fn dial(config: &Config) -> DialOverrides {
     let dialled = || config.cluster.members.iter().filter_map(|member| Some((member, member.dial.clone()?)));
-    Dial {
+    DialOverrides {
         by_id: dialled().map(|(member, dial)| (member.id, dial)).collect(),
         by_peer_address: dialled().map(|(member, dial)| (member.peer.clone(), dial)).collect(),
     }
@@ -210,37 +225,41 @@ fn settings(config: &Config, node_id: u64) -> NodeSettings {
 }
 
 /// Serves until asked to stop. Logs status changes, and returns an error if one is fatal.
-async fn live(running: &Running, mut ports: Ports, requests: &mut StopRequests) -> Result<(&'static str, Ports), Failure> {
-    let seen = ports.seen();
+async fn serve_until_stop(
+    running: &RunningNode,
+    mut ports: Ports,
+    requests: &mut StopRequests,
+) -> Result<(&'static str, Ports), Failure> {
+    let seen = ports.status_watcher();
     let mut changes = running.node.status_changes();
     let mut storage_errors = running.storage_error.subscribe();
     let mut before = running.node.status();
     // A peer becomes unreachable through time alone, without a status change.
-    let mut ticks = interval(PEERS_LOOK_INTERVAL);
+    let mut ticks = interval(PEERS_POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    running.refuse_if_removed(&before)?;
+    running.fail_if_removed(&before)?;
     loop {
         let is_alive = tokio::select! {
             // A storage error is fatal, whichever request hit it.
             Ok(()) = storage_errors.changed() => false,
             reason = requests.next() => return Ok((reason, ports)),
-            ban = running.identity.banned() => return Err(join::end_of(ban)),
-            failure = ports.ended_by_itself() => return Err(failure),
+            ban = running.identity.banned() => return Err(join::banned(ban)),
+            failure = ports.failed() => return Err(failure),
             is_alive = changes.changed() => is_alive,
             _ = ticks.tick() => true,
         };
         let now = running.node.status();
-        seen.note(&before, &now, running.answer_within);
+        seen.note(&before, &now, running.contact_timeout);
         // An error that occurred while the ports were opening does not show up as a change.
-        if now.fatal.is_some() || !is_alive || running.seen_storage_error().is_some() {
+        if now.fatal.is_some() || !is_alive || running.first_storage_error().is_some() {
             return Err(running.fatal(&now));
         }
-        running.refuse_if_removed(&now)?;
+        running.fail_if_removed(&now)?;
         before = now;
     }
 }
 
-impl Running {
+impl RunningNode {
     /// Shuts down gracefully. Half of `within` is for the leadership transfer, a quarter for
     /// in-flight requests, and the rest for consensus and the stores.
     async fn stop(&self, ports: &mut Ports, within: Duration) -> Result<(), Failure> {
@@ -268,7 +287,7 @@ impl Running {
         if let Some(status) = [&before, &after].into_iter().find(|status| status.fatal.is_some()) {
             return Err(self.fatal(status));
         }
-        if self.seen_storage_error().is_some() {
+        if self.first_storage_error().is_some() {
             return Err(self.fatal(&after));
         }
         if !is_down {
@@ -281,7 +300,7 @@ impl Running {
 
     /// Fails if this node has applied its own removal. If it missed the removal, its peers report
     /// it.
-    fn refuse_if_removed(&self, status: &NodeStatus) -> Result<(), Failure> {
+    fn fail_if_removed(&self, status: &NodeStatus) -> Result<(), Failure> {
         if !status.removed {
             return Ok(());
         }
@@ -303,7 +322,7 @@ impl Running {
     }
 
     /// Returns a blocking function that reads the storage statistics.
-    fn figures(&self) -> impl Fn() -> Result<Answer, StorageError> + Send + Sync + use<> {
+    fn stats_reader(&self) -> impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + use<> {
         let (node, data, log) = (self.node.clone(), self.data.clone(), self.log.clone());
         let on_storage_error = self.on_storage_error();
         move || {
@@ -311,27 +330,27 @@ impl Running {
             let view = ledger.view();
             let sums = view.totals().and_then(|totals| Ok((totals, view.all_series()?)));
             let (totals, series) = sums.inspect_err(|error| on_storage_error(error))?;
-            Ok(Answer {
+            Ok(StorageSample {
                 disk: data.disk_figures()?,
                 log: log.figures()?,
                 ledger: ledger.figures()?,
                 contradictions: contradictions(&totals, &series),
-                ..Answer::default()
+                ..StorageSample::default()
             })
         }
     }
 
-    fn seen_storage_error(&self) -> Option<StorageError> {
+    fn first_storage_error(&self) -> Option<StorageError> {
         self.storage_error.borrow().clone().or_else(|| self.node.storage_failure())
     }
 
     fn fatal(&self, status: &NodeStatus) -> Failure {
         let reason = status.fatal.as_deref().unwrap_or("consensus stopped without giving a reason");
-        fatal::of_consensus(reason, self.seen_storage_error().as_ref())
+        fatal::of_consensus(reason, self.first_storage_error().as_ref())
     }
 }
 
-impl Leads for Running {
+impl LeadershipTransfer for RunningNode {
     fn status(&self) -> NodeStatus {
         self.node.status()
     }
@@ -358,10 +377,10 @@ impl Observed for ClusterNode {
         self.unheard_voters()
     }
 
-    fn ledger(&self) -> Result<LedgerFigures, StorageError> {
+    fn ledger(&self) -> Result<LedgerStats, StorageError> {
         let view = self.ledger().view();
         let oldest = view.refunds_due(None, 1)?.first().map(|refund| refund.due_at);
-        Ok(LedgerFigures {
+        Ok(LedgerStats {
             totals: view.totals()?,
             series: view.all_series()?,
             refunds_due: *view.refunds_due_by_reason(),
@@ -381,11 +400,11 @@ fn members(config: &Config) -> Vec<MemberNode> {
 }
 
 /// Collects the sources of `/metrics`.
-fn metrics_of(
+fn node_metrics(
     config: &Config,
-    running: &Running,
+    running: &RunningNode,
     calls: Arc<CallMetrics>,
-    notices: Arc<NoticeMetrics>,
+    notices: Arc<WebhookMetrics>,
     features: String,
     clients: &Handle,
 ) -> Metrics<ClusterNode> {
@@ -397,7 +416,7 @@ fn metrics_of(
         observed: running.node.clone(),
         names: Box::new(move || {
             let identity = data.identity();
-            Names {
+            NodeLabels {
                 node_id: identity.node_id.to_string(),
                 node_name: node_name.clone(),
                 cluster_id: identity.cluster_id,
@@ -406,13 +425,13 @@ fn metrics_of(
         }),
         calls,
         notices,
-        peers: running.peer_figures.clone(),
+        peers: running.peer_metrics.clone(),
         runtimes: Runtimes::new(&Handle::current(), clients),
         log_times: running.log.times(),
         figures: Arc::default(),
         scrape_us: Histogram::default(),
         lifecycle: running.lifecycle.clone(),
-        seen: Arc::new(Seen::new(others)),
+        seen: Arc::new(StatusWatcher::new(others)),
         disk_floor_bytes: config.node.disk_floor.bytes(),
         started_at_ms: clock::unix_ms(),
         features,

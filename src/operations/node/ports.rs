@@ -11,23 +11,23 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
-use super::{Running, Secrets};
-use crate::limits::{FIGURES_INTERVAL, HEALTH_INTERVAL, SERIAL_KEY_INTERVAL};
-use crate::operations::config::{Config, Loaded, Size};
+use super::{RunningNode, Secrets};
+use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
+use crate::operations::config::{Config, LoadedConfig, Size};
 use crate::operations::disk_floor::DiskFloor;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::health::Lifecycle;
 use crate::operations::http;
 use crate::operations::metrics::Metrics;
-use crate::operations::status_watcher::Seen;
-use crate::operations::storage_stats::{Answer, Figures};
-use crate::operations::support::Inside;
+use crate::operations::status_watcher::StatusWatcher;
+use crate::operations::storage_stats::{StorageSample, StorageStatsCache};
+use crate::operations::support::NodeInternals;
 use crate::operations::telemetry::LogControl;
 use crate::storage::StorageError;
 use crate::transport::admin::Admin;
 use crate::transport::gateways::http::serve_webhooks;
-use crate::transport::gateways::{self, Gateways, NoticeMetrics};
-use crate::transport::{CallMetrics, ClusterNode, Edge, Signals, serve_admin, serve_client, serve_peers};
+use crate::transport::gateways::{self, Gateways, WebhookMetrics};
+use crate::transport::{CallMetrics, ClusterNode, Handler, Signals, serve_admin, serve_client, serve_peers};
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -38,23 +38,23 @@ pub(super) struct Ports {
     peers: JoinSet<Ended>,
     close_outer: watch::Sender<bool>,
     close_peers: watch::Sender<bool>,
-    seen: Arc<Seen>,
+    status_watcher: Arc<StatusWatcher>,
 }
 
 impl Ports {
     /// `clients` is the runtime for the ports whose load comes from outside: client and webhook.
     pub(super) async fn open(
-        loaded: &Loaded,
+        loaded: &LoadedConfig,
         log: &LogControl,
-        running: &Running,
+        running: &RunningNode,
         secrets: Secrets,
         features: String,
         clients: &Handle,
     ) -> Result<Self, Failure> {
         let config = &loaded.config;
         let listen = &config.listen;
-        let (calls, notices) = (CallMetrics::new(), Arc::<NoticeMetrics>::default());
-        let metrics = Arc::new(super::metrics_of(config, running, calls.clone(), notices.clone(), features, clients));
+        let (calls, notices) = (CallMetrics::new(), Arc::<WebhookMetrics>::default());
+        let metrics = Arc::new(super::node_metrics(config, running, calls.clone(), notices.clone(), features, clients));
         let (close_outer, close_peers) = (watch::Sender::new(false), watch::Sender::new(false));
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
@@ -71,7 +71,7 @@ impl Ports {
         );
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
-        let edge = Edge::start(running.node.clone(), secrets.serial_key.key, running.on_storage_error());
+        let edge = Handler::start(running.node.clone(), secrets.serial_key.key, running.on_storage_error());
         let edge = edge.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
         })?;
@@ -81,8 +81,8 @@ impl Ports {
         let _ = edge.meet_all_series().await;
         tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
 
-        tokio::spawn(watch_disk_room(config.node.disk_floor, running, close_outer.subscribe()));
-        tokio::spawn(watch_figures(metrics.figures.clone(), running.figures(), close_outer.subscribe()));
+        tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
+        tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
 
         let mut outer = JoinSet::new();
         let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
@@ -101,7 +101,7 @@ impl Ports {
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
-        let inside = inside(running, loaded, log, metrics.clone());
+        let inside = node_internals(running, loaded, log, metrics.clone());
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
         let seen = metrics.seen.clone();
@@ -109,15 +109,15 @@ impl Ports {
         outer.spawn(async {
             ("metrics", http::serve(metrics_listener, metrics, closed).await.map_err(|error| error.to_string()))
         });
-        Ok(Self { outer, peers, close_outer, close_peers, seen })
+        Ok(Self { outer, peers, close_outer, close_peers, status_watcher: seen })
     }
 
-    pub(super) fn seen(&self) -> Arc<Seen> {
-        self.seen.clone()
+    pub(super) fn status_watcher(&self) -> Arc<StatusWatcher> {
+        self.status_watcher.clone()
     }
 
     /// Completes only on a failure: no port closes by itself.
-    pub(super) async fn ended_by_itself(&mut self) -> Failure {
+    pub(super) async fn failed(&mut self) -> Failure {
         let ended = tokio::select! {
             Some(ended) = self.outer.join_next() => ended,
             Some(ended) = self.peers.join_next() => ended,
@@ -141,9 +141,14 @@ impl Ports {
 }
 
 /// Collects the state that the support service exposes.
-fn inside(running: &Running, loaded: &Loaded, log: &LogControl, metrics: Arc<Metrics<ClusterNode>>) -> Arc<Inside> {
+fn node_internals(
+    running: &RunningNode,
+    loaded: &LoadedConfig,
+    log: &LogControl,
+    metrics: Arc<Metrics<ClusterNode>>,
+) -> Arc<NodeInternals> {
     let (node, log_store, data) = (running.node.clone(), running.log.clone(), running.data.clone());
-    Arc::new(Inside { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
+    Arc::new(NodeInternals { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
 }
 
 fn gateways_of(config: &Config, secrets: gateways::Secrets) -> Gateways {
@@ -181,7 +186,7 @@ async fn bind(name: &'static str, address: std::net::SocketAddr) -> Result<TcpLi
 
 /// Marks the node not ready if its serial key differs from the cluster's, because it can then
 /// neither print nor verify codes.
-async fn watch_serial_key(edge: Edge<ClusterNode>, lifecycle: Arc<Lifecycle>, closed: watch::Receiver<bool>) {
+async fn watch_serial_key(edge: Handler<ClusterNode>, lifecycle: Arc<Lifecycle>, closed: watch::Receiver<bool>) {
     let watching = async {
         let mut ticks = interval(SERIAL_KEY_INTERVAL);
         loop {
@@ -205,7 +210,11 @@ async fn watch_serial_key(edge: Edge<ClusterNode>, lifecycle: Arc<Lifecycle>, cl
 }
 
 /// Reports low disk space to consensus.
-fn watch_disk_room(floor: Size, running: &Running, closed: watch::Receiver<bool>) -> impl Future<Output = ()> + Send + use<> {
+fn watch_disk_space(
+    floor: Size,
+    running: &RunningNode,
+    closed: watch::Receiver<bool>,
+) -> impl Future<Output = ()> + Send + use<> {
     let (node, data) = (running.node.clone(), running.data.clone());
     let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_figures(), move |is_low| node.set_disk_low(is_low));
     async {
@@ -217,14 +226,14 @@ fn watch_disk_room(floor: Size, running: &Running, closed: watch::Receiver<bool>
 }
 
 /// Refreshes the storage statistics. A hung disk blocks only this task.
-async fn watch_figures(
-    figures: Arc<Figures>,
-    ask: impl Fn() -> Result<Answer, StorageError> + Send + Sync + 'static,
+async fn watch_storage_stats(
+    figures: Arc<StorageStatsCache>,
+    ask: impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + 'static,
     closed: watch::Receiver<bool>,
 ) {
     let ask = Arc::new(ask);
     let watching = async {
-        let mut ticks = interval(FIGURES_INTERVAL);
+        let mut ticks = interval(STATS_REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;

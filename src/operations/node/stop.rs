@@ -12,7 +12,10 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use crate::consensus::{NodeStatus, TransferError};
-use crate::limits::{HAND_OVER_RETRY_PAUSE, HAND_OVER_TRY_WITHIN};
+use crate::limits::{TRANSFER_ATTEMPT_TIMEOUT, TRANSFER_RETRY_DELAY};
+
+#[doc(hidden)]
+pub use crate::aliases::operations_node_stop::*;
 
 /// Source of stop requests: SIGINT, SIGTERM and, optionally, the end of standard input.
 pub struct StopRequests {
@@ -88,7 +91,7 @@ fn watch_stdin() -> oneshot::Receiver<()> {
 }
 
 /// The operations that a leadership transfer needs from a node.
-pub trait Leads: Sync {
+pub trait LeadershipTransfer: Sync {
     fn status(&self) -> NodeStatus;
     /// Whether this leader is in contact with a majority. Without one, no node can take over.
     fn hears_a_majority(&self) -> bool;
@@ -99,7 +102,7 @@ pub trait Leads: Sync {
 /// `deadline` passes. Returns true if this node is not the leader.
 ///
 /// When all nodes stop at once, the last leader loses its majority and does not wait for one.
-pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
+pub async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> bool {
     loop {
         let status = node.status();
         if !status.leads() {
@@ -111,7 +114,7 @@ pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
         if others == 0 || left.is_zero() {
             return false;
         }
-        match node.transfer_leader(left.min(HAND_OVER_TRY_WITHIN)).await {
+        match node.transfer_leader(left.min(TRANSFER_ATTEMPT_TIMEOUT)).await {
             Ok(leader) => {
                 tracing::info!(event = "leadership_handed_over", leader, "leadership transferred");
                 return true;
@@ -120,7 +123,7 @@ pub async fn hand_over(node: &impl Leads, deadline: Instant) -> bool {
             Err(error) => {
                 tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed");
                 // Leave time for heartbeat responses, in case this node was re-elected.
-                sleep(HAND_OVER_RETRY_PAUSE.min(left)).await;
+                sleep(TRANSFER_RETRY_DELAY.min(left)).await;
                 if node.status().leads() && !node.hears_a_majority() {
                     return false;
                 }
@@ -154,7 +157,7 @@ mod tests {
         }
     }
 
-    impl Leads for Scripted {
+    impl LeadershipTransfer for Scripted {
         fn status(&self) -> NodeStatus {
             self.status.lock().clone()
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Inside, process};
+use super::{NodeInternals, process};
 use crate::consensus::NodeStatus;
 use crate::limits::{DEBUG_DIGESTS_MAX, DEBUG_FILE_BYTES_MAX, DEBUG_NAMES_MAX};
 use crate::operations::{build, config};
@@ -17,7 +17,7 @@ use crate::storage::LogPosition;
 pub(super) type File = (String, Vec<u8>);
 
 /// Collects all files, unredacted. Blocks.
-pub(super) fn all(inside: &Inside, metrics_apart: Duration) -> Vec<File> {
+pub(super) fn all(inside: &NodeInternals, metrics_apart: Duration) -> Vec<File> {
     let mut files = vec![page(inside, "metrics-1.txt")];
     files.push(json_file("build.json", &build_facts()));
     files.push(json_file("status.json", &status(inside)));
@@ -50,7 +50,7 @@ fn text_file(name: &str, text: String) -> File {
     (name.to_owned(), bytes)
 }
 
-fn page(inside: &Inside, name: &str) -> File {
+fn page(inside: &NodeInternals, name: &str) -> File {
     text_file(name, inside.metrics.render().unwrap_or_else(|error| format!("{error}\n")))
 }
 
@@ -63,7 +63,7 @@ fn build_facts() -> Value {
     })
 }
 
-fn status(inside: &Inside) -> Value {
+fn status(inside: &NodeInternals) -> Value {
     let (status, identity) = (inside.metrics.observed.status(), inside.data.identity());
     let log = inside.log.state();
     let checks = inside.metrics.readiness();
@@ -117,7 +117,7 @@ fn raft(status: &NodeStatus) -> Value {
 }
 
 /// Log index and digest, a line each, oldest first.
-fn digests(inside: &Inside) -> String {
+fn digests(inside: &NodeInternals) -> String {
     let digests = inside.node.recent_digests(0);
     let newest = &digests[digests.len().saturating_sub(DEBUG_DIGESTS_MAX)..];
     newest.iter().map(|(index, digest)| format!("{index} {digest}\n")).collect()

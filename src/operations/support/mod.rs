@@ -12,25 +12,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use self::redact::Redactor;
-use super::config::Loaded;
+use super::config::LoadedConfig;
 use super::metrics::Metrics;
 use super::telemetry::LogControl;
 use crate::proto::admin;
 use crate::storage::{DataDir, RocksLog};
 use crate::transport::ClusterNode;
-use crate::transport::admin::support::LooksInside;
+use crate::transport::admin::support::Diagnostics;
+
+#[doc(hidden)]
+pub use crate::aliases::operations_support::*;
 
 /// The state of a running node that the support service exposes.
-pub struct Inside {
+pub struct NodeInternals {
     pub node: ClusterNode,
     pub log_store: RocksLog,
     pub data: Arc<DataDir>,
     pub metrics: Arc<Metrics<ClusterNode>>,
-    pub loaded: Loaded,
+    pub loaded: LoadedConfig,
     pub log: LogControl,
 }
 
-impl LooksInside for Inside {
+impl Diagnostics for NodeInternals {
     fn log_level(&self) -> admin::LogLevel {
         let state = self.log.state();
         let left_ms = state.left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(i64::MAX));
@@ -58,16 +61,16 @@ impl LooksInside for Inside {
     }
 }
 
-impl Inside {
+impl NodeInternals {
     fn redactor(&self, redact_locations: bool) -> Redactor {
         let config = &self.loaded.config;
         if !redact_locations {
-            return Redactor::of_secrets(config);
+            return Redactor::for_secrets(config);
         }
         let members = self.node.status().members;
         let members =
             members.iter().map(|member| (member.node_id, member.client_address.as_str(), member.peer_address.as_str()));
         let files = self.loaded.files();
-        Redactor::of_everything(config, members, files.iter().map(PathBuf::as_path))
+        Redactor::for_secrets_and_locations(config, members, files.iter().map(PathBuf::as_path))
     }
 }

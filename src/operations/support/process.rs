@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use crate::limits::DEBUG_FILE_BYTES_MAX;
-use crate::storage::end_of_file;
+use crate::storage::read_file_tail;
 
 /// Name in the bundle, and source path. Files that the kernel does not provide are skipped.
 const FILES: [(&str, &str); 11] = [
@@ -30,5 +30,5 @@ pub(super) fn files() -> Vec<(String, Vec<u8>)> {
 /// The kernel generates these files on read and reports their size as 0, so reading starts at the
 /// beginning.
 fn from_kernel(path: &Path) -> std::io::Result<Vec<u8>> {
-    end_of_file(path, DEBUG_FILE_BYTES_MAX)
+    read_file_tail(path, DEBUG_FILE_BYTES_MAX)
 }

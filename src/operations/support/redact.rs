@@ -25,7 +25,7 @@ pub(super) struct Redactor {
 
 impl Redactor {
     /// Redacts only secrets.
-    pub(super) fn of_secrets(config: &Config) -> Self {
+    pub(super) fn for_secrets(config: &Config) -> Self {
         let mut known = BTreeMap::new();
         let gateways = [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file];
         for file in gateways.into_iter().flatten().chain([&config.serials.key_file]) {
@@ -37,13 +37,13 @@ impl Redactor {
     /// Redacts secrets and locations. `members` gives the id, client address and peer address of
     /// each current member, which may differ from the configuration. `files` are the configuration
     /// files.
-    pub(super) fn of_everything<'a>(
+    pub(super) fn for_secrets_and_locations<'a>(
         config: &Config,
         members: impl IntoIterator<Item = (u64, &'a str, &'a str)>,
         files: impl IntoIterator<Item = &'a Path>,
     ) -> Self {
         let mut places = BTreeMap::new();
-        places_of(config, &mut places);
+        add_configured_locations(config, &mut places);
         for (id, client, peer) in members {
             add_address(&mut places, client, &format!("member-{id}.client"));
             add_address(&mut places, peer, &format!("member-{id}.peer"));
@@ -52,7 +52,7 @@ impl Redactor {
             add_path(&mut places, file, &format!("config-{number}"));
         }
         // Text that is both a secret and a location is redacted as a secret.
-        places.extend(Self::of_secrets(config).known);
+        places.extend(Self::for_secrets(config).known);
         Self::new(places, true)
     }
 
@@ -79,7 +79,7 @@ fn secrets_in(file: &Path) -> Vec<String> {
     lines.into_iter().map(ToOwned::to_owned).chain([joined.clone(), joined.to_lowercase(), joined.to_uppercase()]).collect()
 }
 
-fn places_of(config: &Config, places: &mut BTreeMap<String, String>) {
+fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, String>) {
     for member in &config.cluster.members {
         let named = |key: &str| format!("member-{}.{key}", member.id);
         add_address(places, &member.client, &named("client"));

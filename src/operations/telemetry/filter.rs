@@ -16,9 +16,9 @@ use crate::limits;
 use crate::operations::config::LogLevel;
 
 /// The target of this program's own lines.
-const OURS: &str = "stampede";
+const OWN_TARGET: &str = "stampede";
 /// Libraries whose warnings repeat what stampede already logs.
-const WARN_TOO_OFTEN: [&str; 1] = ["openraft"];
+const NOISY_LIBRARIES: [&str; 1] = ["openraft"];
 /// From most to least severe, as they are written.
 const LEVELS: [(&str, LevelFilter); 6] = [
     ("off", LevelFilter::OFF),
@@ -52,10 +52,10 @@ impl LogFilter {
     pub(super) fn targets(&self) -> Targets {
         // A library is never more verbose than stampede unless it is named.
         let libraries = self.ours.min(LevelFilter::WARN);
-        let quiet = WARN_TOO_OFTEN.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
+        let quiet = NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
         // If a target appears twice, the later level wins.
-        Targets::new().with_default(libraries).with_target(OURS, self.ours).with_targets(quiet).with_targets(others)
+        Targets::new().with_default(libraries).with_target(OWN_TARGET, self.ours).with_targets(quiet).with_targets(others)
     }
 }
 
@@ -72,7 +72,7 @@ impl FromStr for LogFilter {
         for part in text.split(',').map(str::trim) {
             match part.split_once('=') {
                 None => filter.ours = level(part)?,
-                Some((OURS, name)) => filter.ours = level(name)?,
+                Some((OWN_TARGET, name)) => filter.ours = level(name)?,
                 Some((target, name)) => drop(filter.others.insert(checked_target(target)?, level(name)?)),
             }
         }
@@ -106,7 +106,7 @@ fn checked_target(text: &str) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    fn lets_through(filter: &str, target: &str, level: tracing::Level) -> bool {
+    fn is_enabled(filter: &str, target: &str, level: tracing::Level) -> bool {
         filter.parse::<LogFilter>().unwrap().targets().would_enable(target, &level)
     }
 
@@ -129,7 +129,7 @@ mod tests {
             ("stampede=off,openraft=info", "openraft", Level::INFO, true),
         ];
         for (filter, target, level, expected) in table {
-            assert_eq!(lets_through(filter, target, level), expected, "{filter}: {target} at {level}");
+            assert_eq!(is_enabled(filter, target, level), expected, "{filter}: {target} at {level}");
         }
     }
 

@@ -13,18 +13,21 @@
 
 mod replay;
 
-pub use super::audit_record::{AuditBody, AuditName, AuditRecord, AuditedCommand};
+pub use super::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 pub use replay::{Replay, ReplayError};
 
 use super::codec::{corrupt, decode_audit_link, decode_audit_record};
 use super::{LogPosition, StorageError};
+
+#[doc(hidden)]
+pub use crate::aliases::storage_audit::*;
 
 /// Verifies the hash chain record by record, and stops at the first record that breaks it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Chain {
     /// `None` accepts any record as the first.
     next_index: Option<u64>,
-    head: AuditName,
+    head: AuditHash,
     /// The term of the newest record. Terms never decrease along the chain.
     term: u64,
 }
@@ -33,12 +36,12 @@ impl Chain {
     /// Starts at the record of index 0.
     #[must_use]
     pub const fn from_genesis() -> Self {
-        Self { next_index: Some(0), head: AuditName::GENESIS, term: 0 }
+        Self { next_index: Some(0), head: AuditHash::GENESIS, term: 0 }
     }
 
     /// Starts after the record at `position`, whose hash is `head`.
     #[must_use]
-    pub const fn behind(position: LogPosition, head: AuditName) -> Self {
+    pub const fn behind(position: LogPosition, head: AuditHash) -> Self {
         // No real log reaches `u64::MAX`. A record that claims to follow it fails the link check.
         Self { next_index: Some(position.index.saturating_add(1)), head, term: position.term }
     }
@@ -46,12 +49,12 @@ impl Chain {
     /// Starts at any record, and trusts the previous hash that it contains.
     #[must_use]
     pub const fn from_anywhere() -> Self {
-        Self { next_index: None, head: AuditName::GENESIS, term: 0 }
+        Self { next_index: None, head: AuditHash::GENESIS, term: 0 }
     }
 
     /// The hash of the newest record.
     #[must_use]
-    pub const fn head(&self) -> AuditName {
+    pub const fn head(&self) -> AuditHash {
         self.head
     }
 
@@ -75,7 +78,7 @@ impl Chain {
         Ok(position)
     }
 
-    fn link(&mut self, position: LogPosition, previous: AuditName, bytes: &[u8]) -> Result<(), StorageError> {
+    fn link(&mut self, position: LogPosition, previous: AuditHash, bytes: &[u8]) -> Result<(), StorageError> {
         let what = || format!("audit record {}", position.index);
         if let Some(expected) = self.next_index {
             if position.index != expected {
@@ -92,7 +95,7 @@ impl Chain {
                 format_args!("has term {}, but the previous record has term {}", position.term, self.term),
             ));
         }
-        *self = Self::behind(position, AuditName::of(bytes));
+        *self = Self::behind(position, AuditHash::of(bytes));
         Ok(())
     }
 }
@@ -103,7 +106,7 @@ mod tests {
     use crate::domain::LedgerTime;
     use crate::storage::codec::encode_audit_record;
 
-    fn blank(index: u64, previous: AuditName) -> Vec<u8> {
+    fn blank(index: u64, previous: AuditHash) -> Vec<u8> {
         encode_audit_record(&AuditRecord { position: at(index), previous, ledger_time: LedgerTime(5), body: AuditBody::Blank })
     }
 
@@ -112,13 +115,13 @@ mod tests {
     }
 
     fn three() -> [Vec<u8>; 3] {
-        let first = blank(0, AuditName::GENESIS);
-        let second = blank(1, AuditName::of(&first));
-        let third = blank(2, AuditName::of(&second));
+        let first = blank(0, AuditHash::GENESIS);
+        let second = blank(1, AuditHash::of(&first));
+        let third = blank(2, AuditHash::of(&second));
         [first, second, third]
     }
 
-    fn follow(mut chain: Chain, records: &[&Vec<u8>]) -> Result<AuditName, StorageError> {
+    fn follow(mut chain: Chain, records: &[&Vec<u8>]) -> Result<AuditHash, StorageError> {
         let mut unread = chain;
         for record in records {
             let (read, passed) = (chain.follow(record), unread.follow_unread(record));
@@ -133,9 +136,9 @@ mod tests {
     #[test]
     fn head_is_hash_of_last_record() {
         let [first, second, third] = &three();
-        let head = AuditName::of(third);
+        let head = AuditHash::of(third);
         assert_eq!(follow(Chain::from_genesis(), &[first, second, third]), Ok(head));
-        assert_eq!(follow(Chain::behind(at(0), AuditName::of(first)), &[second, third]), Ok(head));
+        assert_eq!(follow(Chain::behind(at(0), AuditHash::of(first)), &[second, third]), Ok(head));
         assert_eq!(follow(Chain::from_anywhere(), &[second, third]), Ok(head));
     }
 
@@ -146,13 +149,13 @@ mod tests {
         assert!(follow(Chain::from_genesis(), &[first, third]).is_err());
         assert!(follow(Chain::from_genesis(), &[first, first]).is_err());
         assert!(follow(Chain::from_anywhere(), &[third, second]).is_err());
-        let other = &blank(1, AuditName([7; 32]));
+        let other = &blank(1, AuditHash([7; 32]));
         assert!(follow(Chain::from_genesis(), &[first, other]).is_err());
-        assert!(follow(Chain::behind(at(0), AuditName([7; 32])), &[second]).is_err());
-        let earlier_term = Chain::behind(LogPosition { term: 2, index: 0 }, AuditName::of(first));
+        assert!(follow(Chain::behind(at(0), AuditHash([7; 32])), &[second]).is_err());
+        let earlier_term = Chain::behind(LogPosition { term: 2, index: 0 }, AuditHash::of(first));
         assert!(follow(earlier_term, &[second]).is_err());
         assert!(
-            follow(Chain::from_anywhere(), &[&blank(u64::MAX, AuditName::GENESIS)]).is_ok(),
+            follow(Chain::from_anywhere(), &[&blank(u64::MAX, AuditHash::GENESIS)]).is_ok(),
             "the highest index must not overflow"
         );
         let mut flipped = second.clone();

@@ -75,7 +75,7 @@ impl Replay {
         let differs = (0..).zip(pairs).find(|(_, (recorded, ruled))| recorded != ruled);
         if let Some((offset, (recorded, ruled))) = differs {
             let place = Place { log_index: index, offset };
-            return ReplayError::Differs { place, recorded: outcome(recorded), ruled: outcome(ruled) };
+            return ReplayError::Differs { place, recorded: describe_outcome(recorded), ruled: describe_outcome(ruled) };
         }
         let what = if recorded.ledger_time == ruled.ledger_time { "encoding" } else { "time" };
         ReplayError::EntryDiffers { index, what }
@@ -88,7 +88,7 @@ impl Replay {
     }
 }
 
-fn outcome(audited: &AuditedCommand) -> String {
+fn describe_outcome(audited: &AuditedCommand) -> String {
     let replayed = if audited.reply.replayed { ", replayed" } else { "" };
     format!("{:?} at {}{replayed}, {} expired", audited.reply.outcome, audited.reply.place, audited.expired.len())
 }

@@ -3,18 +3,18 @@
 use prost::Message;
 
 use super::cluster::{outcome_from_proto, outcome_to_proto};
-use super::{corrupt, fixed, message, order_id, order_id_bytes, present, reply_from_proto, reply_to_proto};
+use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, reply_to_proto, required};
 use crate::domain::{LedgerTime, OrderId, Reply};
 use crate::proto::storage as proto;
 use crate::proto::storage::audit_record::Body;
-use crate::storage::audit_record::{AuditBody, AuditName, AuditRecord, AuditedCommand};
+use crate::storage::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use crate::storage::cluster::ClusterOutcome;
 use crate::storage::{CommandBatch, LogPosition, StorageError};
 
 const WHAT: &str = "audit record";
 
 /// A borrowed form of [`AuditBody`], for encoding without copies.
-pub(in crate::storage) enum Audited<'a> {
+pub(in crate::storage) enum AuditBodyRef<'a> {
     Blank,
     /// The batch's bytes are stored unchanged. `expired` has the offset of each `ExpireOrders` and
     /// the orders that it expired.
@@ -27,21 +27,21 @@ pub(in crate::storage) enum Audited<'a> {
     Membership(&'a proto::Membership),
 }
 
-pub(in crate::storage) fn encode_audited(
+pub(in crate::storage) fn encode_audit_parts(
     position: LogPosition,
-    previous: AuditName,
+    previous: AuditHash,
     ledger_time: LedgerTime,
-    body: Audited<'_>,
+    body: AuditBodyRef<'_>,
 ) -> Vec<u8> {
     let body = match body {
-        Audited::Blank => Body::Blank(proto::Blank {}),
-        Audited::Commands { batch, replies, expired, cluster } => Body::Commands(proto::AuditedCommands {
+        AuditBodyRef::Blank => Body::Blank(proto::Blank {}),
+        AuditBodyRef::Commands { batch, replies, expired, cluster } => Body::Commands(proto::AuditedCommands {
             batch: batch.encoded().clone(),
             replies: replies.into_iter().map(reply_to_proto).collect(),
             expired: expired.into_iter().map(expired_to_proto).collect(),
             cluster: cluster.map(outcome_to_proto),
         }),
-        Audited::Membership(membership) => Body::Membership(membership.clone()),
+        AuditBodyRef::Membership(membership) => Body::Membership(membership.clone()),
     };
     let record = proto::AuditRecord {
         position: Some(position),
@@ -55,33 +55,33 @@ pub(in crate::storage) fn encode_audited(
 #[must_use]
 pub fn encode_audit_record(record: &AuditRecord) -> Vec<u8> {
     let body = match &record.body {
-        AuditBody::Blank => Audited::Blank,
+        AuditBody::Blank => AuditBodyRef::Blank,
         AuditBody::Commands { batch, commands, cluster } => {
             let expired = (0..).zip(commands).map(|(offset, audited)| (offset, audited.expired.as_slice()));
-            Audited::Commands {
+            AuditBodyRef::Commands {
                 batch,
                 replies: commands.iter().map(|audited| &audited.reply).collect(),
                 expired: expired.filter(|(_, orders)| !orders.is_empty()).collect(),
                 cluster: *cluster,
             }
         }
-        AuditBody::Membership(membership) => Audited::Membership(membership),
+        AuditBody::Membership(membership) => AuditBodyRef::Membership(membership),
     };
-    encode_audited(record.position, record.previous, record.ledger_time, body)
+    encode_audit_parts(record.position, record.previous, record.ledger_time, body)
 }
 
 /// # Errors
 /// [`StorageError::Corrupt`] names the invalid field.
 pub fn decode_audit_record(bytes: &[u8]) -> Result<AuditRecord, StorageError> {
     let record: proto::AuditRecord = message(WHAT, bytes)?;
-    let body = match present(WHAT, "body", record.body)? {
+    let body = match required(WHAT, "body", record.body)? {
         Body::Blank(proto::Blank {}) => AuditBody::Blank,
         Body::Commands(audited) => audited_commands(audited)?,
         Body::Membership(membership) => AuditBody::Membership(membership),
     };
     Ok(AuditRecord {
-        position: present(WHAT, "position", record.position)?,
-        previous: AuditName(fixed(WHAT, "previous", &record.previous)?),
+        position: required(WHAT, "position", record.position)?,
+        previous: AuditHash(fixed_bytes(WHAT, "previous", &record.previous)?),
         ledger_time: LedgerTime(record.ledger_time_ms),
         body,
     })
@@ -91,9 +91,9 @@ pub fn decode_audit_record(bytes: &[u8]) -> Result<AuditRecord, StorageError> {
 ///
 /// # Errors
 /// As [`decode_audit_record`].
-pub fn decode_audit_link(bytes: &[u8]) -> Result<(LogPosition, AuditName), StorageError> {
+pub fn decode_audit_link(bytes: &[u8]) -> Result<(LogPosition, AuditHash), StorageError> {
     let link: proto::AuditLink = message(WHAT, bytes)?;
-    Ok((present(WHAT, "position", link.position)?, AuditName(fixed(WHAT, "previous", &link.previous)?)))
+    Ok((required(WHAT, "position", link.position)?, AuditHash(fixed_bytes(WHAT, "previous", &link.previous)?)))
 }
 
 fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {

@@ -1,13 +1,13 @@
 //! Encoding of cluster commands, their outcomes and the cluster state.
 
-use super::{corrupt, fixed, present};
+use super::{corrupt, fixed_bytes, required};
 use crate::domain::LedgerTime;
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::cluster_command::Command as Kind;
 use crate::proto::storage::cluster_outcome::Outcome as OutcomeKind;
 use crate::storage::StorageError;
-use crate::storage::cluster::{Admitted, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token};
+use crate::storage::cluster::{AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token};
 
 const COMMAND: &str = "cluster command";
 const OUTCOME: &str = "cluster outcome";
@@ -32,21 +32,21 @@ pub(super) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterComman
 }
 
 pub(super) fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterCommand, StorageError> {
-    Ok(match present(COMMAND, "command", command.command)? {
+    Ok(match required(COMMAND, "command", command.command)? {
         Kind::IssueToken(issue) => {
             let range = limits::JOIN_TOKEN_VALID_MS_MIN..=limits::JOIN_TOKEN_VALID_MS_MAX;
             if !range.contains(&issue.valid_for_ms) {
                 return Err(corrupt(COMMAND, format_args!("valid_for_ms is {}", issue.valid_for_ms)));
             }
             ClusterCommand::IssueToken {
-                token: fixed(COMMAND, "token_id", &issue.token_id)?,
-                secret: fixed(COMMAND, "secret_blake3", &issue.secret_blake3)?,
+                token: fixed_bytes(COMMAND, "token_id", &issue.token_id)?,
+                secret: fixed_bytes(COMMAND, "secret_blake3", &issue.secret_blake3)?,
                 valid_for_ms: issue.valid_for_ms,
             }
         }
         Kind::AdmitNode(admit) => ClusterCommand::AdmitNode {
-            token: fixed(COMMAND, "token_id", &admit.token_id)?,
-            joiner: fixed(COMMAND, "joiner", &admit.joiner)?,
+            token: fixed_bytes(COMMAND, "token_id", &admit.token_id)?,
+            joiner: fixed_bytes(COMMAND, "joiner", &admit.joiner)?,
         },
     })
 }
@@ -63,7 +63,7 @@ pub(super) fn outcome_to_proto(outcome: ClusterOutcome) -> proto::ClusterOutcome
 }
 
 pub(super) fn outcome_from_proto(outcome: proto::ClusterOutcome) -> Result<ClusterOutcome, StorageError> {
-    Ok(match present(OUTCOME, "outcome", outcome.outcome)? {
+    Ok(match required(OUTCOME, "outcome", outcome.outcome)? {
         OutcomeKind::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
         OutcomeKind::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
         OutcomeKind::Refused(refused) => {
@@ -102,18 +102,18 @@ pub(super) fn record_from_proto(record: Option<proto::ClusterRecord>) -> Result<
 fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), StorageError> {
     let admitted = match record.joiner.is_empty() {
         true => None,
-        false => Some(Admitted {
-            joiner: fixed(RECORD, "joiner", &record.joiner)?,
+        false => Some(AdmittedNode {
+            joiner: fixed_bytes(RECORD, "joiner", &record.joiner)?,
             node_id: node_id(RECORD, record.node_id)?,
             was_member: record.member,
         }),
     };
     let token = Token {
-        secret: fixed(RECORD, "secret_blake3", &record.secret_blake3)?,
+        secret: fixed_bytes(RECORD, "secret_blake3", &record.secret_blake3)?,
         expires_at: LedgerTime(record.expires_at_ms),
         admitted,
     };
-    Ok((fixed(RECORD, "token_id", &record.token_id)?, token))
+    Ok((fixed_bytes(RECORD, "token_id", &record.token_id)?, token))
 }
 
 fn node_id(what: &str, node_id: u64) -> Result<u64, StorageError> {

@@ -1,6 +1,6 @@
 //! Encoding of commands, for log entries and for proposals forwarded between peers.
 
-use super::{checked, corrupt, document, document_bytes, fixed, order_id, order_id_bytes, payment_name, present};
+use super::{checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes, payment_name, required};
 use crate::domain::series::SeriesTerms;
 use crate::domain::{AccountId, Command, PolicyTerms, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber};
 use crate::limits;
@@ -56,7 +56,7 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
 /// # Errors
 /// [`StorageError::Corrupt`] names the field that violates a limit of the domain.
 pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
-    match present("command", "kind", command.command.as_ref())? {
+    match required("command", "kind", command.command.as_ref())? {
         Kind::OpenSeries(command) => series_terms("OpenSeries command", command).map(Command::OpenSeries),
         Kind::PlaceOrder(command) => {
             let what = "PlaceOrder command";
@@ -108,7 +108,7 @@ pub(super) fn series_terms(what: &str, terms: &proto::OpenSeries) -> Result<Seri
         terms.capacity,
         terms.face_value_idr,
         terms.payment_window_ms,
-        fixed(what, "key_check", &terms.key_check)?,
+        fixed_bytes(what, "key_check", &terms.key_check)?,
     );
     terms.map_err(|term| corrupt(what, term))
 }

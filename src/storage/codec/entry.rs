@@ -5,7 +5,7 @@ use bytes::Bytes;
 use prost::Message;
 
 use super::cluster::{command_from_proto as command_from_cluster_proto, command_to_proto as command_to_cluster_proto};
-use super::{command_from_proto, command_to_proto, corrupt, message, present};
+use super::{command_from_proto, command_to_proto, corrupt, message, required};
 use crate::domain::{Command, LedgerTime};
 use crate::limits;
 use crate::proto::storage as proto;
@@ -56,8 +56,8 @@ pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntr
 /// # Errors
 /// [`StorageError::Corrupt`] if a field is missing or the payload is not a valid command batch.
 pub fn entry_from_proto(entry: proto::LogEntry) -> Result<CommittedEntry, StorageError> {
-    let position = present("log entry", "position", entry.position)?;
-    let body = match present("log entry", "payload", entry.payload)? {
+    let position = required("log entry", "position", entry.position)?;
+    let body = match required("log entry", "payload", entry.payload)? {
         Payload::Blank(proto::Blank {}) => EntryBody::Blank,
         Payload::Commands(bytes) => EntryBody::Commands(CommandBatch::decode(bytes)?),
         Payload::Membership(membership) => EntryBody::Membership(membership),

@@ -26,7 +26,7 @@ mod totals;
 
 use std::fmt::Display;
 
-pub(in crate::storage) use audit::{Audited, encode_audited};
+pub(in crate::storage) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub use command::{command_from_proto, command_to_proto};
 pub(in crate::storage) use entry::{decode_commands, encode_commands};
@@ -59,11 +59,11 @@ fn checked<T>(what: &str, field: &str, value: Result<T, InvalidValue>) -> Result
     value.map_err(|error| corrupt(what, format_args!("{field} {error}")))
 }
 
-fn present<T>(what: &str, field: &str, value: Option<T>) -> Result<T, StorageError> {
+fn required<T>(what: &str, field: &str, value: Option<T>) -> Result<T, StorageError> {
     value.ok_or_else(|| corrupt(what, format_args!("{field} is missing")))
 }
 
-fn fixed<const N: usize>(what: &str, field: &str, bytes: &[u8]) -> Result<[u8; N], StorageError> {
+fn fixed_bytes<const N: usize>(what: &str, field: &str, bytes: &[u8]) -> Result<[u8; N], StorageError> {
     bytes.try_into().map_err(|_| corrupt(what, format_args!("{field} must have {N} bytes, has {}", bytes.len())))
 }
 
@@ -76,7 +76,7 @@ fn serial_range(what: &str, series: SeriesCode, first_number: u64, quantity: Qua
 }
 
 fn order_id(what: &str, bytes: &[u8]) -> Result<OrderId, StorageError> {
-    fixed(what, "order_id", bytes).map(OrderId::from_bytes)
+    fixed_bytes(what, "order_id", bytes).map(OrderId::from_bytes)
 }
 
 fn order_id_bytes(id: OrderId) -> bytes::Bytes {
@@ -103,6 +103,6 @@ fn place_to_proto(place: crate::domain::Place) -> proto::Place {
 }
 
 fn place(what: &str, field: &str, place: Option<proto::Place>) -> Result<crate::domain::Place, StorageError> {
-    let place = present(what, field, place)?;
+    let place = required(what, field, place)?;
     Ok(crate::domain::Place { log_index: place.log_index, offset: place.offset })
 }

@@ -5,13 +5,14 @@ use prost::Message;
 use super::command::{paid_amount, series_terms};
 use super::reply::{payment_outcome, payment_outcome_to_proto};
 use super::{
-    checked, corrupt, fixed, message, order_id, order_id_bytes, payment_name, place, place_to_proto, present, serial_range,
+    checked, corrupt, fixed_bytes, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
+    serial_range,
 };
 use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Payment, Quantity, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::order_record::State;
-use crate::storage::audit_record::AuditName;
+use crate::storage::audit_record::AuditHash;
 use crate::storage::{LedgerMeta, StateDigest, StorageError};
 
 #[must_use]
@@ -88,7 +89,7 @@ pub fn encode_order(order: &Order) -> Vec<u8> {
 pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
     let what = "order record";
     let record: proto::OrderRecord = message(what, bytes)?;
-    let state = present(what, "state", record.state)?;
+    let state = required(what, "state", record.state)?;
     let series = checked(what, "series_code", SeriesCode::new(&record.series_code))?;
     let quantity = checked(what, "quantity", Quantity::new(record.quantity))?;
     let state = match state {
@@ -99,7 +100,7 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         }
         State::Issued(issued) => OrderState::Issued { issue: issue(what, series, quantity, &issued)?, stamped: issued.stamped },
         State::Voided(voided) => {
-            let issued = present(what, "voided.issued", voided.issued)?;
+            let issued = required(what, "voided.issued", voided.issued)?;
             if issued.stamped > 0 {
                 return Err(corrupt(what, "is voided, but has stamps on documents"));
             }
@@ -202,8 +203,8 @@ pub fn meta_to_proto(meta: &LedgerMeta) -> proto::LedgerMeta {
 /// [`StorageError::Corrupt`] if the digest, the audit head or a field of a token has the wrong
 /// length.
 pub fn meta_from_proto(meta: proto::LedgerMeta) -> Result<LedgerMeta, StorageError> {
-    let digest = StateDigest::from_bytes(fixed("ledger meta", "digest", &meta.digest)?);
-    let audit_head = AuditName(fixed("ledger meta", "audit_head", &meta.audit_head)?);
+    let digest = StateDigest::from_bytes(fixed_bytes("ledger meta", "digest", &meta.digest)?);
+    let audit_head = AuditHash(fixed_bytes("ledger meta", "audit_head", &meta.audit_head)?);
     let cluster = super::cluster::record_from_proto(meta.cluster)?;
     Ok(LedgerMeta { applied: meta.applied, membership: meta.membership, digest, audit_head, cluster })
 }

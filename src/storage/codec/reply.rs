@@ -1,6 +1,6 @@
 //! Encoding of the ledger's replies, for audit records and for responses between peers.
 
-use super::{checked, corrupt, place, place_to_proto, present, serial_range};
+use super::{checked, corrupt, place, place_to_proto, required, serial_range};
 use crate::domain::{
     LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialRange, SeriesCode, StampNumber,
 };
@@ -46,7 +46,7 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
 /// [`StorageError::Corrupt`] names the invalid field.
 pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
     let place = place(WHAT, "place", reply.place)?;
-    let outcome = match present(WHAT, "outcome", reply.outcome.as_ref())? {
+    let outcome = match required(WHAT, "outcome", reply.outcome.as_ref())? {
         Kind::SeriesOpened(_) => Outcome::SeriesOpened,
         Kind::OrderPlaced(placed) => {
             Outcome::OrderPlaced { amount: Rupiah::from_idr(placed.amount_idr), expires_at: LedgerTime(placed.expires_at_ms) }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use rocksdb::{DB, DBRawIterator};
 
-use super::view::{Source, within};
+use super::view::{ReadSource, range_options};
 use crate::domain::{Gateway, Order, OrderId, PaymentId, PaymentName};
 use crate::limits;
 use crate::storage::StorageError;
@@ -23,25 +23,25 @@ use crate::storage::keys::{self, Table};
 
 /// The result of a cache look-up.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Known<'a, R> {
-    Record(&'a R),
+pub(super) enum Lookup<'a, R> {
+    Hit(&'a R),
     /// The record does not exist.
     Absent,
     /// The cache cannot say, so the caller must read the database.
-    No,
+    Miss,
 }
 
 /// The records with the highest keys in one table.
-struct Newest<K, R> {
+struct TailCache<K, R> {
     records: BTreeMap<K, R>,
     /// Every record above this key is in `records`. `None` means that the whole table is.
     floor: Option<K>,
     records_max: usize,
 }
 
-impl<K: Ord, R> Newest<K, R> {
+impl<K: Ord, R> TailCache<K, R> {
     /// Creates an empty cache for a table that has no record above `floor`.
-    fn above(floor: Option<K>, records_max: usize) -> Self {
+    fn with_floor(floor: Option<K>, records_max: usize) -> Self {
         Self { records: BTreeMap::new(), floor, records_max }
     }
 
@@ -50,11 +50,11 @@ impl<K: Ord, R> Newest<K, R> {
         self.floor.as_ref().is_none_or(|floor| key > floor)
     }
 
-    fn get(&self, key: &K) -> Known<'_, R> {
+    fn get(&self, key: &K) -> Lookup<'_, R> {
         match self.records.get(key) {
-            Some(record) => Known::Record(record),
-            None if self.is_covered(key) => Known::Absent,
-            None => Known::No,
+            Some(record) => Lookup::Hit(record),
+            None if self.is_covered(key) => Lookup::Absent,
+            None => Lookup::Miss,
         }
     }
 
@@ -70,25 +70,25 @@ impl<K: Ord, R> Newest<K, R> {
     }
 }
 
-pub(super) struct Recent {
-    orders: Newest<OrderId, Order>,
+pub(super) struct RecordCache {
+    orders: TailCache<OrderId, Order>,
     /// One cache per gateway, because ids are ordered only within a gateway.
-    payments: BTreeMap<Gateway, Newest<PaymentId, ()>>,
+    payments: BTreeMap<Gateway, TailCache<PaymentId, ()>>,
 }
 
-impl Recent {
+impl RecordCache {
     /// Creates an empty cache whose floor is the highest key in `db`.
     pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
         let last = last_key(db, Table::Orders.start(), Table::Orders.end(), keys::decode_order)?;
-        Ok(Self { orders: Newest::above(last, limits::RECENT_ORDERS_MAX), payments: BTreeMap::new() })
+        Ok(Self { orders: TailCache::with_floor(last, limits::RECENT_ORDERS_MAX), payments: BTreeMap::new() })
     }
 
-    pub(super) fn order(&self, id: OrderId) -> Known<'_, Order> {
+    pub(super) fn order(&self, id: OrderId) -> Lookup<'_, Order> {
         self.orders.get(&id)
     }
 
-    pub(super) fn payment(&self, name: &PaymentName) -> Known<'_, ()> {
-        self.payments.get(&name.gateway).map_or(Known::No, |newest| newest.get(&name.payment_id))
+    pub(super) fn payment(&self, name: &PaymentName) -> Lookup<'_, ()> {
+        self.payments.get(&name.gateway).map_or(Lookup::Miss, |newest| newest.get(&name.payment_id))
     }
 
     /// Call after `order` is written to the database.
@@ -104,7 +104,7 @@ impl Recent {
         } else if self.payments.len() < limits::RECENT_GATEWAYS_MAX {
             let (start, end) = keys::payments_of(&gateway);
             let last = last_key(db, start, end, keys::decode_payment_id)?;
-            self.payments.insert(gateway, Newest::above(last, limits::RECENT_PAYMENTS_MAX));
+            self.payments.insert(gateway, TailCache::with_floor(last, limits::RECENT_PAYMENTS_MAX));
         }
         Ok(())
     }
@@ -116,7 +116,7 @@ fn last_key<K>(
     end: impl Into<Vec<u8>>,
     decode: impl Fn(&[u8]) -> Result<K, StorageError>,
 ) -> Result<Option<K>, StorageError> {
-    let mut cursor: DBRawIterator<'_> = db.cursor(within(start, end));
+    let mut cursor: DBRawIterator<'_> = db.cursor(range_options(start, end));
     cursor.seek_to_last();
     cursor.status().map_err(rocks("read the ledger"))?;
     cursor.key().map(decode).transpose()
@@ -126,16 +126,16 @@ fn last_key<K>(
 mod tests {
     use super::*;
 
-    fn newest(floor: Option<u32>) -> Newest<u32, &'static str> {
-        Newest::above(floor, 2)
+    fn newest(floor: Option<u32>) -> TailCache<u32, &'static str> {
+        TailCache::with_floor(floor, 2)
     }
 
     #[test]
     fn uncached_key_is_absent_above_floor_and_unknown_below() {
         let newest = newest(Some(10));
-        assert_eq!(newest.get(&11), Known::Absent);
-        assert_eq!(newest.get(&10), Known::No, "the floor is a record");
-        assert_eq!(newest.get(&9), Known::No);
+        assert_eq!(newest.get(&11), Lookup::Absent);
+        assert_eq!(newest.get(&10), Lookup::Miss, "the floor is a record");
+        assert_eq!(newest.get(&9), Lookup::Miss);
     }
 
     #[test]
@@ -143,8 +143,8 @@ mod tests {
         let mut newest = newest(None);
         newest.put(5, "placed");
         newest.put(5, "issued");
-        assert_eq!(newest.get(&5), Known::Record(&"issued"));
-        assert_eq!(newest.get(&4), Known::Absent, "a table that started empty is fully cached");
+        assert_eq!(newest.get(&5), Lookup::Hit(&"issued"));
+        assert_eq!(newest.get(&4), Lookup::Absent, "a table that started empty is fully cached");
     }
 
     #[test]
@@ -155,15 +155,15 @@ mod tests {
         }
         assert_eq!(newest.records.keys().copied().collect::<Vec<_>>(), [7, 8]);
         for gone in [3, 5, 6] {
-            assert_eq!(newest.get(&gone), Known::No, "{gone} was written and evicted");
+            assert_eq!(newest.get(&gone), Lookup::Miss, "{gone} was written and evicted");
         }
-        assert_eq!(newest.get(&9), Known::Absent);
+        assert_eq!(newest.get(&9), Lookup::Absent);
     }
 
     #[test]
     fn write_below_floor_is_not_cached() {
         let mut newest = newest(Some(10));
         newest.put(4, "changed");
-        assert_eq!(newest.get(&4), Known::No);
+        assert_eq!(newest.get(&4), Lookup::Miss);
     }
 }

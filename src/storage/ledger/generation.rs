@@ -8,14 +8,16 @@ use rocksdb::{BlockBasedOptions, Cache, DB, DBCompressionType, DBRecoveryMode, I
 
 use crate::limits;
 use crate::storage::codec::corrupt;
-use crate::storage::files::{create_dir, io, names_in, off_the_workers, read_file, remove_dir, replace_file, rocks, sync_dir};
+use crate::storage::files::{
+    create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run, sync_dir,
+};
 use crate::storage::{StorageError, crash_point};
 
 const CURRENT: &str = "CURRENT";
 
 /// Evicts the blocks of deleted tables from the block cache. Otherwise a node's memory grows for
 /// hours with blocks that can never be read. The value is RocksDB's for "always" (`options.h`).
-const UNCACHE_MERGED_TABLES: (&str, &str) = ("uncache_aggressiveness", "10000");
+const UNCACHE_COMPACTED_TABLES: (&str, &str) = ("uncache_aggressiveness", "10000");
 
 /// The generation number of a new ledger.
 const FIRST: u64 = 1;
@@ -46,13 +48,13 @@ impl Generation {
     /// removed while `CURRENT` is missing, because the files may be all that remains of a ledger.
     fn create(ledger_dir: &Path) -> Result<Self, StorageError> {
         let missing = |cause: String| Err(corrupt("ledger", format_args!("CURRENT is missing, but {cause}")));
-        let numbers = numbers_in(ledger_dir)?;
+        let numbers = list_generations(ledger_dir)?;
         if let Some(other) = numbers.iter().find(|number| **number != FIRST) {
             return missing(format!("generation {other} exists"));
         }
         let dir = Self::path(ledger_dir, FIRST);
         create_dir(&dir)?;
-        refuse_remains(&dir)?;
+        reject_leftover_files(&dir)?;
         let first = Self::open_with(ledger_dir, FIRST, true)?;
         // Nothing is applied before `CURRENT` exists.
         if first.iterator(IteratorMode::Start).next().transpose().map_err(rocks("read the ledger"))?.is_some() {
@@ -82,8 +84,8 @@ impl Generation {
         options.create_if_missing(create);
         let db = DB::open(&options, &dir).map_err(rocks("open the ledger"))?;
         // The `rocksdb` crate has no setters for these options.
-        let rewritten_after_s = limits::LEDGER_REWRITE_AFTER.as_secs().to_string();
-        db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s), UNCACHE_MERGED_TABLES])
+        let rewritten_after_s = limits::LEDGER_BOTTOMMOST_COMPACTION_DELAY.as_secs().to_string();
+        db.set_options(&[("bottommost_file_compaction_delay", &rewritten_after_s), UNCACHE_COMPACTED_TABLES])
             .map_err(rocks("set up the ledger"))?;
         sync_dir(&dir)?;
         sync_dir(ledger_dir)?;
@@ -115,7 +117,7 @@ impl Drop for Generation {
             return;
         }
         let dir = std::mem::take(&mut self.dir);
-        off_the_workers(move || {
+        spawn_blocking_or_run(move || {
             // Close RocksDB before deleting its files.
             drop(db);
             if let Err(error) = remove_dir(&dir) {
@@ -129,23 +131,23 @@ impl Drop for Generation {
 /// Rejects a database directory that has data files but no `CURRENT`. A new database writes
 /// `CURRENT` before any table or write-ahead log, so such files remain from an old database, which
 /// RocksDB would overwrite.
-pub(in crate::storage) fn refuse_remains(database: &Path) -> Result<(), StorageError> {
+pub(in crate::storage) fn reject_leftover_files(database: &Path) -> Result<(), StorageError> {
     let is_data = |name: &String| Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log");
     if !database.join(CURRENT).exists()
-        && let Some(name) = names_in(database)?.into_iter().find(is_data)
+        && let Some(name) = list_dir(database)?.into_iter().find(is_data)
     {
         return Err(corrupt("a database", format_args!("{} has {name}, but no {CURRENT}", database.display())));
     }
     Ok(())
 }
 
-fn numbers_in(ledger_dir: &Path) -> Result<Vec<u64>, StorageError> {
-    Ok(names_in(ledger_dir)?.iter().filter_map(|name| name.parse().ok()).collect())
+fn list_generations(ledger_dir: &Path) -> Result<Vec<u64>, StorageError> {
+    Ok(list_dir(ledger_dir)?.iter().filter_map(|name| name.parse().ok()).collect())
 }
 
 /// Removes every generation except `kept`, and a temporary `CURRENT` that was never renamed.
 fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
-    for other in numbers_in(ledger_dir)?.into_iter().filter(|number| *number != kept) {
+    for other in list_generations(ledger_dir)?.into_iter().filter(|number| *number != kept) {
         remove_dir(&Generation::path(ledger_dir, other))?;
     }
     match std::fs::remove_file(ledger_dir.join(format!("{CURRENT}.tmp"))) {
@@ -164,8 +166,8 @@ pub(super) fn options() -> Options {
     options.set_wal_bytes_per_sync(limits::WRITE_BACK_BYTES);
     options.set_level_zero_file_num_compaction_trigger(limits::LEDGER_COMPACTION_FILES);
     options.set_target_file_size_base(limits::LEDGER_TABLE_BYTES);
-    options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_FILES_SLOW);
-    options.set_level_zero_stop_writes_trigger(limits::LEDGER_FILES_MAX);
+    options.set_level_zero_slowdown_writes_trigger(limits::LEDGER_LEVEL0_FILES_SLOWDOWN);
+    options.set_level_zero_stop_writes_trigger(limits::LEDGER_LEVEL0_FILES_MAX);
     options.set_memtable_prefix_bloom_ratio(limits::LEDGER_WRITE_BUFFER_BLOOM_SHARE);
     options.set_memtable_whole_key_filtering(true);
     options.set_max_open_files(limits::ROCKSDB_OPEN_FILES_MAX);

@@ -2,7 +2,7 @@
 //! computed over those bytes. A read blocks briefly: a page has about [`limits::AUDIT_PAGE_BYTES`].
 
 use super::RocksView;
-use super::view::{Source, within};
+use super::view::{ReadSource, range_options};
 use crate::limits;
 use crate::storage::StorageError;
 use crate::storage::codec::corrupt;
@@ -16,7 +16,7 @@ impl RocksView {
     /// # Errors
     /// A record is unreadable or missing.
     pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
-        let mut options = within(keys::audit(from), Table::Audit.end());
+        let mut options = range_options(keys::audit(from), Table::Audit.end());
         // A one-off sequential read must not evict the blocks that point look-ups need.
         options.fill_cache(false);
         let mut cursor = self.state().cursor(options);

@@ -46,23 +46,26 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 pub use list::Page;
-pub use refunds_due::{Due, RefundsDue};
+pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;
 pub use view::RocksView;
 
 use super::files::io;
-use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreFigures, StoreReport};
+use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreDiagnostics, StoreStats};
 use crate::domain::{LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
 use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
 
-pub(super) use generation::{Generation, refuse_remains};
+pub(super) use generation::{Generation, reject_leftover_files};
 pub(super) use scan::digest_of_checkpoint;
-use view::Published;
+use view::PublishedState;
 use worker::{Job, Worker};
 
-type Digests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
+#[doc(hidden)]
+pub use crate::aliases::storage_ledger::*;
+
+type RecentDigests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 
 /// A handle to the ledger store. Clones share it, and its thread exits when the last is dropped.
 #[derive(Clone)]
@@ -74,8 +77,8 @@ struct Shared {
     /// Taken on drop, so that the worker finishes the queued jobs and exits.
     jobs: Option<SyncSender<Job>>,
     worker: Option<JoinHandle<()>>,
-    published: Arc<ArcSwap<Published>>,
-    recent: Digests,
+    published: Arc<ArcSwap<PublishedState>>,
+    recent: RecentDigests,
     snapshots: Arc<Snapshots>,
 }
 
@@ -97,11 +100,11 @@ impl RocksLedger {
     /// The ledger or a snapshot is corrupt.
     pub fn open(dir: &Path, snapshots_dir: &Path) -> Result<Self, StorageError> {
         let generation = Arc::new(Generation::open_current(dir)?);
-        let published = Published::of(&generation)?;
+        let published = PublishedState::load(&generation)?;
         let snapshots = Arc::new(Snapshots::open(snapshots_dir)?);
         let published = Arc::new(ArcSwap::from_pointee(published));
-        let recent = Digests::default();
-        worker::remember_only(&recent, &published.load().meta);
+        let recent = RecentDigests::default();
+        worker::reset_digests(&recent, &published.load().meta);
         let worker = Worker::new(dir, generation, &published, &recent, &snapshots)?;
         let (jobs, queue) = sync_channel(limits::LEDGER_QUEUE_JOBS_MAX);
         let thread = std::thread::Builder::new().name("ledger".to_owned());
@@ -119,14 +122,14 @@ impl RocksLedger {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub fn figures(&self) -> Result<StoreFigures, StorageError> {
-        StoreFigures::of(self.shared.published.load().database())
+    pub fn figures(&self) -> Result<StoreStats, StorageError> {
+        StoreStats::of(self.shared.published.load().database())
     }
 
     /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
-    pub fn report(&self) -> StoreReport {
-        StoreReport::of(self.shared.published.load().database())
+    pub fn report(&self) -> StoreDiagnostics {
+        StoreDiagnostics::of(self.shared.published.load().database())
     }
 
     /// Starts receiving a snapshot from a peer.
@@ -138,7 +141,7 @@ impl RocksLedger {
     }
 
     /// Queues a job and returns the receiver of its result.
-    fn ask<T>(
+    fn enqueue<T>(
         &self,
         job: impl FnOnce(oneshot::Sender<Result<T, StorageError>>) -> Job,
     ) -> oneshot::Receiver<Result<T, StorageError>> {
@@ -151,7 +154,7 @@ impl RocksLedger {
     }
 }
 
-async fn answer<T>(result: oneshot::Receiver<Result<T, StorageError>>) -> Result<T, StorageError> {
+async fn job_result<T>(result: oneshot::Receiver<Result<T, StorageError>>) -> Result<T, StorageError> {
     result.await.map_err(|_| io("call the ledger")("its thread has exited"))?
 }
 
@@ -164,11 +167,11 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
-        answer(self.ask(|reply| Job::Apply(entries, reply))).await
+        job_result(self.enqueue(|reply| Job::Apply(entries, reply))).await
     }
 
     async fn has_expired(&self, now: LedgerTime) -> Result<bool, StorageError> {
-        answer(self.ask(|reply| Job::HasExpired(now, reply))).await
+        job_result(self.enqueue(|reply| Job::HasExpired(now, reply))).await
     }
 
     fn view(&self) -> RocksView {
@@ -181,10 +184,10 @@ impl LedgerStore for RocksLedger {
 
     fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
         let building = self.shared.snapshots.building_path();
-        let checkpoint = self.ask(|reply| Job::Checkpoint(building.clone(), reply));
+        let checkpoint = self.enqueue(|reply| Job::Checkpoint(building.clone(), reply));
         let snapshots = Arc::clone(&self.shared.snapshots);
         async move {
-            let meta = answer(checkpoint).await?;
+            let meta = job_result(checkpoint).await?;
             let finish = move || snapshots.finish_build(&building, meta);
             let snapshot = tokio::task::spawn_blocking(finish).await.map_err(io("build a snapshot"))??;
             Ok((snapshot.meta().clone(), snapshot))
@@ -196,6 +199,6 @@ impl LedgerStore for RocksLedger {
     }
 
     async fn install_snapshot(&self, snapshot: RocksSnapshot) -> Result<LedgerMeta, StorageError> {
-        answer(self.ask(|reply| Job::Install(snapshot, reply))).await
+        job_result(self.enqueue(|reply| Job::Install(snapshot, reply))).await
     }
 }

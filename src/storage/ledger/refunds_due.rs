@@ -4,18 +4,18 @@
 //! The totals are neither replicated nor stored. They are computed from the index of refunds due
 //! when a ledger is opened or installed.
 
-use super::view::{Passed, Source, refunds_due};
+use super::view::{ReadSource, Watermarks, refunds_due};
 use crate::domain::{Refund, RefundReason};
 use crate::limits;
 use crate::storage::StorageError;
 
 /// The refunds due as of one log index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct RefundsDue([Due; RefundReason::ALL.len()]);
+pub struct RefundsDue([DueTotal; RefundReason::ALL.len()]);
 
 /// The refunds due for one reason.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Due {
+pub struct DueTotal {
     pub refunds: u64,
     /// Their sum in rupiah, which can exceed the range of a `u64`.
     pub amount_idr: u128,
@@ -23,11 +23,11 @@ pub struct Due {
 
 impl RefundsDue {
     /// Computes the totals by reading every refund that is due.
-    pub(super) fn count(source: &impl Source, passed: &Passed) -> Result<Self, StorageError> {
+    pub(super) fn count(source: &impl ReadSource, passed: &Watermarks) -> Result<Self, StorageError> {
         let (mut counted, mut after) = (Self::default(), None);
         loop {
-            let page = refunds_due(source, after, limits::REFUNDS_COUNTED_AT_ONCE, passed)?;
-            page.iter().for_each(|refund| counted.follow(None, refund));
+            let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, passed)?;
+            page.iter().for_each(|refund| counted.update(None, refund));
             match page.last() {
                 Some(last) => after = Some(last.due),
                 None => return Ok(counted),
@@ -36,7 +36,7 @@ impl RefundsDue {
     }
 
     /// Accounts for one written record. `before` is `None` for a new refund.
-    pub(super) fn follow(&mut self, before: Option<&Refund>, after: &Refund) {
+    pub(super) fn update(&mut self, before: Option<&Refund>, after: &Refund) {
         if let Some(before) = before.filter(|refund| refund.settled.is_none()) {
             let due = &mut self.0[before.reason as usize];
             due.refunds -= 1;
@@ -50,7 +50,7 @@ impl RefundsDue {
     }
 
     /// Yields every reason, including those with nothing due.
-    pub fn by_reason(&self) -> impl Iterator<Item = (RefundReason, Due)> + '_ {
+    pub fn by_reason(&self) -> impl Iterator<Item = (RefundReason, DueTotal)> + '_ {
         RefundReason::ALL.into_iter().zip(self.0)
     }
 }

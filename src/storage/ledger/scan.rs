@@ -7,9 +7,9 @@ use std::path::Path;
 use rocksdb::{DB, ReadOptions};
 
 use super::RocksView;
-use super::view::{Source, within};
+use super::view::{ReadSource, range_options};
 use crate::domain::{Change, LedgerView, Totals};
-use crate::storage::audit::{AuditName, Chain};
+use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
     corrupt, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
 };
@@ -53,7 +53,7 @@ impl LedgerScan {
     /// # Errors
     /// A record could not be read.
     pub fn visit(&self, mut visit: impl FnMut(Change) -> ControlFlow<()>) -> Result<(), StorageError> {
-        let _ended = each(self.view.state(), Table::Series, Table::Policies, |key, value| {
+        let _ended = for_each_record(self.view.state(), Table::Series, Table::Policies, |key, value| {
             let record = match key.first() {
                 Some(&tag) if tag == Table::Series as u8 => Change::Series(decode_series(value)?),
                 Some(&tag) if tag == Table::Orders as u8 => Change::Order(decode_order(value)?),
@@ -80,20 +80,20 @@ pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest
     digest_of(&DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?)
 }
 
-fn digest_of(source: &impl Source) -> Result<StateDigest, StorageError> {
+fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
-    let _ended = each(source, Table::Totals, Table::Policies, |key, value| {
+    let _ended = for_each_record(source, Table::Totals, Table::Policies, |key, value| {
         digest.add(key, value);
         Ok(ControlFlow::Continue(()))
     })?;
-    digest.replace_audit_head(AuditName::GENESIS, audit_head_of(source)?);
+    digest.replace_audit_head(AuditHash::GENESIS, audit_head_of(source)?);
     Ok(digest)
 }
 
 /// Verifies the whole audit chain and returns its head.
-fn audit_head_of(source: &impl Source) -> Result<AuditName, StorageError> {
+fn audit_head_of(source: &impl ReadSource) -> Result<AuditHash, StorageError> {
     let mut chain = Chain::from_genesis();
-    let _ended = each(source, Table::Audit, Table::Audit, |key, value| {
+    let _ended = for_each_record(source, Table::Audit, Table::Audit, |key, value| {
         let LogPosition { index, .. } = chain.follow_unread(value)?;
         if key != keys::audit(index) {
             return Err(corrupt("audit record", format_args!("record {index} is stored under another index")));
@@ -103,13 +103,13 @@ fn audit_head_of(source: &impl Source) -> Result<AuditName, StorageError> {
     Ok(chain.head())
 }
 
-fn each(
-    source: &impl Source,
+fn for_each_record(
+    source: &impl ReadSource,
     from: Table,
     through: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<ControlFlow<()>, StorageError> {
-    let mut options: ReadOptions = within(from.start(), through.end());
+    let mut options: ReadOptions = range_options(from.start(), through.end());
     // A scan must not evict the blocks that other readers need.
     options.fill_cache(false);
     let mut cursor = source.cursor(options);

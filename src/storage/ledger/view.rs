@@ -22,7 +22,7 @@ use crate::storage::{LedgerMeta, LedgerState, StorageError};
 
 self_cell::self_cell!(
     /// A RocksDB snapshot together with the database that it borrows.
-    struct Pinned {
+    struct PinnedSnapshot {
         owner: Arc<Generation>,
         #[covariant]
         dependent: Snapshot,
@@ -30,31 +30,31 @@ self_cell::self_cell!(
 );
 
 /// The state after an apply. New readers see it until the next apply is published.
-pub(super) struct Published {
+pub(super) struct PublishedState {
     pub(super) meta: LedgerMeta,
     pub(super) totals: Totals,
     pub(super) refunds_due: RefundsDue,
-    state: Pinned,
-    passed: Passed,
+    state: PinnedSnapshot,
+    watermarks: Watermarks,
 }
 
-impl Published {
+impl PublishedState {
     pub(super) fn new(
         generation: &Arc<Generation>,
         meta: LedgerMeta,
         totals: Totals,
         refunds_due: RefundsDue,
-        passed: Passed,
+        passed: Watermarks,
     ) -> Self {
-        let state = Pinned::new(Arc::clone(generation), |generation| generation.snapshot());
-        Self { meta, totals, refunds_due, state, passed }
+        let state = PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
+        Self { meta, totals, refunds_due, state, watermarks: passed }
     }
 
     /// Loads the state from the database.
-    pub(super) fn of(generation: &Arc<Generation>) -> Result<Self, StorageError> {
+    pub(super) fn load(generation: &Arc<Generation>) -> Result<Self, StorageError> {
         let db: &DB = generation;
         let meta = db.find(&keys::META)?.map(|bytes| decode_meta(&bytes)).transpose()?.unwrap_or_default();
-        let (totals, passed) = (totals(db)?, Passed::default());
+        let (totals, passed) = (totals(db)?, Watermarks::default());
         let refunds_due = RefundsDue::count(db, &passed)?;
         Ok(Self::new(generation, meta, totals, refunds_due, passed))
     }
@@ -67,8 +67,8 @@ impl Published {
         self.state.borrow_owner()
     }
 
-    pub(super) fn passed(&self) -> Passed {
-        self.passed.clone()
+    pub(super) fn watermarks(&self) -> Watermarks {
+        self.watermarks.clone()
     }
 }
 
@@ -76,27 +76,27 @@ impl Published {
 /// watermark, which skips the tombstones of all earlier entries. A watermark stays valid in every
 /// later state, because new entries sort after the ledger's time and its applied index.
 #[derive(Default)]
-pub(super) struct Passed {
+pub(super) struct Watermarks {
     /// No unpaid order has an expiry before this time, in Unix milliseconds.
     expired: AtomicU64,
     /// No outstanding refund fell due before this log index.
     settled: AtomicU64,
 }
 
-impl Clone for Passed {
+impl Clone for Watermarks {
     fn clone(&self) -> Self {
         let copy = |passed: &AtomicU64| AtomicU64::new(passed.load(Ordering::Relaxed));
         Self { expired: copy(&self.expired), settled: copy(&self.settled) }
     }
 }
 
-impl Passed {
+impl Watermarks {
     fn expired(&self) -> LedgerTime {
         LedgerTime(self.expired.load(Ordering::Relaxed))
     }
 
     /// Records that no unpaid order expires before `at`.
-    fn expired_through(&self, at: LedgerTime, ledger_time: LedgerTime) {
+    fn advance_expired(&self, at: LedgerTime, ledger_time: LedgerTime) {
         // A new order may still get any expiry after the ledger's time.
         self.expired.fetch_max(at.min(ledger_time).0, Ordering::Relaxed);
     }
@@ -107,7 +107,7 @@ impl Passed {
 
     /// Records that no outstanding refund precedes `log_index`, which must not exceed the first
     /// unapplied index.
-    fn settled_through(&self, log_index: u64) {
+    fn advance_settled(&self, log_index: u64) {
         self.settled.fetch_max(log_index, Ordering::Relaxed);
     }
 }
@@ -115,10 +115,10 @@ impl Passed {
 /// The ledger as of one log index. It is cheap to create and clone, and pins the files that it
 /// reads until it is dropped.
 #[derive(Clone)]
-pub struct RocksView(Arc<Published>);
+pub struct RocksView(Arc<PublishedState>);
 
 impl RocksView {
-    pub(super) fn new(published: Arc<Published>) -> Self {
+    pub(super) fn new(published: Arc<PublishedState>) -> Self {
         Self(published)
     }
 
@@ -193,7 +193,7 @@ impl LedgerView for RocksView {
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        expiring(self.state(), until, limit, &self.0.passed, self.0.totals.ledger_time)
+        expiring(self.state(), until, limit, &self.0.watermarks, self.0.totals.ledger_time)
     }
 
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
@@ -209,19 +209,19 @@ impl LedgerView for RocksView {
         if self.0.totals.refunds_due() == 0 {
             return Ok(Vec::new());
         }
-        refunds_due(self.state(), after, limit, &self.0.passed)
+        refunds_due(self.state(), after, limit, &self.0.watermarks)
     }
 }
 
 /// A source of reads: the live database or a RocksDB snapshot.
-pub(super) trait Source {
+pub(super) trait ReadSource {
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError>;
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
 }
 
-impl Source for DB {
+impl ReadSource for DB {
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, &reading()).map_err(rocks("read the ledger"))
+        self.get_pinned_opt(key, &read_options()).map_err(rocks("read the ledger"))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
@@ -229,9 +229,9 @@ impl Source for DB {
     }
 }
 
-impl Source for Snapshot<'_> {
+impl ReadSource for Snapshot<'_> {
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, reading()).map_err(rocks("read the ledger"))
+        self.get_pinned_opt(key, read_options()).map_err(rocks("read the ledger"))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
@@ -239,32 +239,32 @@ impl Source for Snapshot<'_> {
     }
 }
 
-pub(super) fn order(source: &impl Source, id: OrderId) -> Result<Option<Order>, StorageError> {
+pub(super) fn order(source: &impl ReadSource, id: OrderId) -> Result<Option<Order>, StorageError> {
     source.find(&keys::order(id))?.map(|bytes| decode_order(&bytes)).transpose()
 }
 
-pub(super) fn payment(source: &impl Source, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
+pub(super) fn payment(source: &impl ReadSource, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
     source.find(&keys::payment(name))?.map(|bytes| decode_payment(&bytes)).transpose()
 }
 
-pub(super) fn refund(source: &impl Source, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
+pub(super) fn refund(source: &impl ReadSource, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
     source.find(&keys::refund(payment))?.map(|bytes| decode_refund(&bytes)).transpose()
 }
 
 pub(super) fn stamping(
-    source: &impl Source,
+    source: &impl ReadSource,
     order: OrderId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
     source.find(&keys::stamping(order, document))?.map(|bytes| decode_stamping(&bytes)).transpose()
 }
 
-pub(super) fn policy(source: &impl Source, version: u32) -> Result<Option<Policy>, StorageError> {
+pub(super) fn policy(source: &impl ReadSource, version: u32) -> Result<Option<Policy>, StorageError> {
     source.find(&keys::policy(version))?.map(|bytes| decode_policy(&bytes)).transpose()
 }
 
 pub(super) fn document(
-    source: &impl Source,
+    source: &impl ReadSource,
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<DocumentDigest>, StorageError> {
@@ -272,16 +272,16 @@ pub(super) fn document(
 }
 
 pub(super) fn refunds_due(
-    source: &impl Source,
+    source: &impl ReadSource,
     after: Option<Place>,
     limit: usize,
-    passed: &Passed,
+    passed: &Watermarks,
 ) -> Result<Vec<Refund>, StorageError> {
     let oldest = Place { log_index: passed.settled(), offset: 0 };
     // Start at the next position, because `after` itself was already returned.
     let next = |after: Place| Place { offset: after.offset.saturating_add(1), ..after };
     let start = after.map_or(oldest, next).max(oldest);
-    let mut cursor = source.cursor(within(keys::refund_due(start), Table::RefundsDue.end()));
+    let mut cursor = source.cursor(range_options(keys::refund_due(start), Table::RefundsDue.end()));
     cursor.seek_to_first();
     let mut found: Vec<Refund> = Vec::new();
     while found.len() < limit
@@ -299,17 +299,17 @@ pub(super) fn refunds_due(
     if start == oldest
         && let Some(first) = found.first()
     {
-        passed.settled_through(first.due.log_index);
+        passed.advance_settled(first.due.log_index);
     }
     Ok(found)
 }
 
-pub(super) fn totals(source: &impl Source) -> Result<Totals, StorageError> {
+pub(super) fn totals(source: &impl ReadSource) -> Result<Totals, StorageError> {
     Ok(source.find(&keys::TOTALS)?.map(|bytes| decode_totals(&bytes)).transpose()?.unwrap_or_default())
 }
 
-pub(super) fn all_series(source: &impl Source) -> Result<Vec<Series>, StorageError> {
-    let mut cursor = source.cursor(within(Table::Series.start(), Table::Series.end()));
+pub(super) fn all_series(source: &impl ReadSource) -> Result<Vec<Series>, StorageError> {
+    let mut cursor = source.cursor(range_options(Table::Series.start(), Table::Series.end()));
     cursor.seek_to_first();
     let mut found = Vec::new();
     while let Some(bytes) = cursor.value() {
@@ -321,10 +321,10 @@ pub(super) fn all_series(source: &impl Source) -> Result<Vec<Series>, StorageErr
 }
 
 pub(super) fn expiring(
-    source: &impl Source,
+    source: &impl ReadSource,
     until: LedgerTime,
     limit: usize,
-    passed: &Passed,
+    passed: &Watermarks,
     ledger_time: LedgerTime,
 ) -> Result<Vec<Order>, StorageError> {
     let no_id = OrderId::from_bytes([0; 16]);
@@ -333,7 +333,7 @@ pub(super) fn expiring(
     // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
     // An order may expire exactly at its expiry, so `until` is included.
     let end = until.0.checked_add(1).map_or(Table::Expiry.end().to_vec(), |end| keys::expiry(LedgerTime(end), no_id));
-    let mut cursor = source.cursor(within(start, end));
+    let mut cursor = source.cursor(range_options(start, end));
     cursor.seek_to_first();
     let mut found = Vec::new();
     while found.len() < limit
@@ -347,14 +347,18 @@ pub(super) fn expiring(
     cursor.status().map_err(rocks("read the ledger"))?;
     if limit > 0 {
         let none_before = found.first().map_or(until, |order: &Order| order.expires_at);
-        passed.expired_through(none_before, ledger_time);
+        passed.advance_expired(none_before, ledger_time);
     }
     Ok(found)
 }
 
-pub(super) fn holder(source: &impl Source, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
+pub(super) fn holder(
+    source: &impl ReadSource,
+    series: SeriesCode,
+    number: StampNumber,
+) -> Result<Option<OrderId>, StorageError> {
     let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
-    let mut cursor = source.cursor(within(first_of_series, Table::Holders.end()));
+    let mut cursor = source.cursor(range_options(first_of_series, Table::Holders.end()));
     // Ranges do not overlap, so only the last one that starts at or before the number can contain
     // it.
     cursor.seek_for_prev(keys::holder(series, number));
@@ -371,14 +375,14 @@ pub(super) fn holder(source: &impl Source, series: SeriesCode, number: StampNumb
 }
 
 /// Read options that verify the checksum of every block.
-fn reading() -> ReadOptions {
+fn read_options() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_verify_checksums(!Bug::SkipReadChecksums.is_active());
     options
 }
 
-pub(super) fn within(start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) -> ReadOptions {
-    let mut options = reading();
+pub(super) fn range_options(start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) -> ReadOptions {
+    let mut options = read_options();
     options.set_iterate_lower_bound(start);
     options.set_iterate_upper_bound(end);
     options

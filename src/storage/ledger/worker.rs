@@ -15,12 +15,12 @@ use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{DB, WriteBatch};
 use tokio::sync::oneshot;
 
-use super::cache::{Known, Recent};
+use super::cache::{Lookup, RecordCache};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::scan::digest_of_database;
-use super::view::{self, Passed, Published, RocksView};
-use super::{Digests, Generation, RefundsDue};
+use super::view::{self, PublishedState, RocksView, Watermarks};
+use super::{Generation, RecentDigests, RefundsDue};
 use crate::domain::ledger::Edit;
 use crate::domain::{
     Change, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Overlay, Payment, PaymentName, Place, Policy, Refund,
@@ -34,16 +34,16 @@ use crate::storage::files::{remove_dir, rocks};
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
 
-type Answer<T> = oneshot::Sender<Result<T, StorageError>>;
+type ResultSender<T> = oneshot::Sender<Result<T, StorageError>>;
 
 pub(super) enum Job {
-    Apply(Vec<CommittedEntry>, Answer<Vec<Vec<Reply>>>),
+    Apply(Vec<CommittedEntry>, ResultSender<Vec<Vec<Reply>>>),
     /// A read, but run on this thread because it blocks, and because an apply would fail on
     /// whatever it cannot read.
-    HasExpired(LedgerTime, Answer<bool>),
+    HasExpired(LedgerTime, ResultSender<bool>),
     /// The directory must not exist yet.
-    Checkpoint(PathBuf, Answer<LedgerMeta>),
-    Install(RocksSnapshot, Answer<LedgerMeta>),
+    Checkpoint(PathBuf, ResultSender<LedgerMeta>),
+    Install(RocksSnapshot, ResultSender<LedgerMeta>),
 }
 
 pub(super) struct Worker {
@@ -54,9 +54,9 @@ pub(super) struct Worker {
     refunds_due: RefundsDue,
     /// Every series. A code has three characters, so there are at most 32,768.
     series: BTreeMap<SeriesCode, Series>,
-    recent: Recent,
-    published: Arc<ArcSwap<Published>>,
-    recent_digests: Digests,
+    recent: RecordCache,
+    published: Arc<ArcSwap<PublishedState>>,
+    recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
     /// Set after a failure, which leaves the contents of the database unknown.
     failed: Option<StorageError>,
@@ -71,13 +71,13 @@ impl Worker {
     pub(super) fn new(
         ledger_dir: &Path,
         generation: Arc<Generation>,
-        published: &Arc<ArcSwap<Published>>,
-        recent_digests: &Digests,
+        published: &Arc<ArcSwap<PublishedState>>,
+        recent_digests: &RecentDigests,
         snapshots: &Arc<Snapshots>,
     ) -> Result<Self, StorageError> {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
-        let (series, recent) = (series_of(&generation)?, Recent::of(&generation)?);
+        let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
         let (meta, totals, refunds_due) = {
             let start = published.load();
             (start.meta.clone(), start.totals.clone(), start.refunds_due)
@@ -130,9 +130,14 @@ impl Worker {
     }
 
     fn apply(&mut self, entries: &[CommittedEntry]) -> Result<Vec<Vec<Reply>>, StorageError> {
-        let passed = self.published.load().passed();
-        let base =
-            Base { db: &self.generation, series: &self.series, recent: &self.recent, totals: &self.totals, passed: &passed };
+        let passed = self.published.load().watermarks();
+        let base = WriterView {
+            db: &self.generation,
+            series: &self.series,
+            recent: &self.recent,
+            totals: &self.totals,
+            passed: &passed,
+        };
         let mut overlay = Overlay::new(&base);
         let mut meta = self.meta.clone();
         let mut batch = WriteBatch::default();
@@ -140,7 +145,7 @@ impl Worker {
         let mut replies = Vec::with_capacity(entries.len());
         let mut edits = Vec::with_capacity(entries.len());
         for entry in entries {
-            follows(&meta, entry)?;
+            check_contiguous(&meta, entry)?;
             let applied = apply_entry(&mut overlay, &mut meta, entry)?;
             applied.records.iter().for_each(|record| batch.put(&record.key, &record.value));
             batch.put(&applied.audit.key, &applied.audit.value);
@@ -155,15 +160,15 @@ impl Worker {
         self.generation.write(batch).map_err(rocks("write the ledger"))?;
         self.meta = meta;
         for edit in edits.into_iter().flatten() {
-            self.remember(edit)?;
+            self.update_caches(edit)?;
         }
         self.publish(passed);
-        remember_digests(&self.recent_digests, &digests);
+        push_digests(&self.recent_digests, &digests);
         Ok(replies)
     }
 
     /// Updates the in-memory state with an edit that was just written.
-    fn remember(&mut self, written: Edit) -> Result<(), StorageError> {
+    fn update_caches(&mut self, written: Edit) -> Result<(), StorageError> {
         match written.after {
             Change::Series(series) => drop(self.series.insert(series.code, series)),
             Change::Totals(totals) => self.totals = totals,
@@ -174,15 +179,15 @@ impl Worker {
                     Some(Change::Refund(before)) => Some(before),
                     _ => None,
                 };
-                self.refunds_due.follow(before, &refund);
+                self.refunds_due.update(before, &refund);
             }
             Change::Stamping(_) | Change::Policy(_) => {}
         }
         Ok(())
     }
 
-    fn publish(&self, passed: Passed) {
-        let state = Published::new(&self.generation, self.meta.clone(), self.totals.clone(), self.refunds_due, passed);
+    fn publish(&self, passed: Watermarks) {
+        let state = PublishedState::new(&self.generation, self.meta.clone(), self.totals.clone(), self.refunds_due, passed);
         self.published.store(Arc::new(state));
     }
 
@@ -212,8 +217,8 @@ impl Worker {
             }
         };
         crash_point::reach("snapshot.install.after_verify");
-        let (series, recent) = (series_of(&generation)?, Recent::of(&generation)?);
-        let next = Published::of(&generation)?;
+        let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
+        let next = PublishedState::load(&generation)?;
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         if let Err(error) = generation.make_current(&self.ledger_dir, before_rename) {
             // It is unknown which generation the next start will use, so the worker must stop.
@@ -226,7 +231,7 @@ impl Worker {
         (self.series, self.recent) = (series, recent);
         (self.meta, self.totals, self.refunds_due) = (next.meta.clone(), next.totals.clone(), next.refunds_due);
         self.published.store(Arc::new(next));
-        remember_only(&self.recent_digests, &self.meta);
+        reset_digests(&self.recent_digests, &self.meta);
         self.snapshots.adopt(snapshot)?;
         crash_point::reach("snapshot.install.after_adopt");
         Ok(self.meta.clone())
@@ -240,7 +245,7 @@ impl Worker {
         remove_dir(&dir)?;
         snapshot.copy_to(&dir)?;
         let generation = Arc::new(Generation::open(&self.ledger_dir, number)?);
-        let stored = Published::of(&generation)?.meta;
+        let stored = PublishedState::load(&generation)?.meta;
         let scanned = digest_of_database(&generation)?;
         let promised = snapshot.meta();
         if stored != *promised || scanned != promised.digest {
@@ -256,7 +261,7 @@ impl Worker {
     }
 }
 
-fn follows(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), StorageError> {
+fn check_contiguous(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), StorageError> {
     let expected = meta.applied.map_or(0, |applied| applied.index + 1);
     if entry.position.index == expected {
         return Ok(());
@@ -265,19 +270,19 @@ fn follows(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), StorageError
 }
 
 /// Resets the recent digests after an open or an install, when earlier digests are unknown.
-pub(super) fn remember_only(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
+pub(super) fn reset_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, meta: &LedgerMeta) {
     recent.lock().clear();
-    remember_digests(recent, meta.applied.map(|applied| (applied.index, meta.digest)).as_slice());
+    push_digests(recent, meta.applied.map(|applied| (applied.index, meta.digest)).as_slice());
 }
 
-fn remember_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, digests: &[(u64, StateDigest)]) {
+fn push_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, digests: &[(u64, StateDigest)]) {
     let mut recent = recent.lock();
     recent.extend(digests);
     let surplus = recent.len().saturating_sub(limits::RECENT_DIGESTS_MAX);
     recent.drain(..surplus);
 }
 
-fn series_of(db: &DB) -> Result<BTreeMap<SeriesCode, Series>, StorageError> {
+fn load_series(db: &DB) -> Result<BTreeMap<SeriesCode, Series>, StorageError> {
     Ok(view::all_series(db)?.into_iter().map(|series| (series.code, series)).collect())
 }
 
@@ -312,15 +317,15 @@ fn add_to_indexes(batch: &mut WriteBatch, edits: &[Edit]) {
 }
 
 /// The ledger before an apply: the database and the writer's in-memory state.
-struct Base<'a> {
+struct WriterView<'a> {
     db: &'a DB,
     series: &'a BTreeMap<SeriesCode, Series>,
-    recent: &'a Recent,
+    recent: &'a RecordCache,
     totals: &'a Totals,
-    passed: &'a Passed,
+    passed: &'a Watermarks,
 }
 
-impl LedgerView for Base<'_> {
+impl LedgerView for WriterView<'_> {
     type Error = StorageError;
 
     fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
@@ -333,16 +338,16 @@ impl LedgerView for Base<'_> {
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
         match self.recent.order(id) {
-            Known::Record(order) => Ok(Some(order.clone())),
-            Known::Absent => Ok(None),
-            Known::No => view::order(self.db, id),
+            Lookup::Hit(order) => Ok(Some(order.clone())),
+            Lookup::Absent => Ok(None),
+            Lookup::Miss => view::order(self.db, id),
         }
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
         match self.recent.payment(name) {
-            Known::Absent => Ok(None),
-            Known::Record(()) | Known::No => view::payment(self.db, name),
+            Lookup::Absent => Ok(None),
+            Lookup::Hit(()) | Lookup::Miss => view::payment(self.db, name),
         }
     }
 

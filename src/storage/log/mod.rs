@@ -43,7 +43,7 @@ use rocksdb::{
 use super::codec::corrupt;
 use super::files::{io, rocks};
 use super::{
-    LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, StoreFigures, StoreReport, Vote, WriteDone,
+    LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, StoreDiagnostics, StoreStats, Vote, WriteCallback,
     crash_point, keys,
 };
 use crate::counters::Histogram;
@@ -51,6 +51,9 @@ use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
 use sweeper::Sweeper;
+
+#[doc(hidden)]
+pub use crate::aliases::storage_log::*;
 
 /// A handle to the log store. Clones share it. It closes once the last clone is dropped and the
 /// queued writes are done.
@@ -61,21 +64,21 @@ pub struct RocksLog {
 
 struct Shared {
     db: Arc<DB>,
-    times: Arc<LogTimes>,
+    times: Arc<LogLatencies>,
     /// Taken on drop, so that the writer finishes the queued writes and exits.
-    queue: Option<SyncSender<Queued>>,
+    queue: Option<SyncSender<QueuedWrite>>,
     writer: Option<JoinHandle<()>>,
 }
 
-struct Queued {
+struct QueuedWrite {
     write: LogWrite,
     queued_at: Instant,
-    done: WriteDone,
+    done: WriteCallback,
 }
 
 /// Latency histograms of the log, in microseconds.
 #[derive(Debug, Default)]
-pub struct LogTimes {
+pub struct LogLatencies {
     /// The duration of each group commit: one write and its sync.
     pub sync_us: Histogram,
     /// The time from queuing an append until it is synced.
@@ -104,7 +107,7 @@ impl RocksLog {
         let db = Arc::new(DB::open(options, dir).map_err(rocks("open the log"))?);
         let state = read_state(&db)?;
         let (queue, jobs) = sync_channel(limits::LOG_QUEUE_WRITES_MAX);
-        let times = Arc::<LogTimes>::default();
+        let times = Arc::<LogLatencies>::default();
         let next = state.last.map_or(0, |last| last.index + 1);
         let sweeper = Sweeper::start(Arc::clone(&db))?;
         let writer = Writer { db: Arc::clone(&db), times: Arc::clone(&times), sweeper, next, failed: None };
@@ -114,7 +117,7 @@ impl RocksLog {
     }
 
     #[must_use]
-    pub fn times(&self) -> Arc<LogTimes> {
+    pub fn times(&self) -> Arc<LogLatencies> {
         Arc::clone(&self.shared.times)
     }
 
@@ -122,14 +125,14 @@ impl RocksLog {
     ///
     /// # Errors
     /// RocksDB returned an error.
-    pub fn figures(&self) -> Result<StoreFigures, StorageError> {
-        StoreFigures::of(&self.shared.db)
+    pub fn figures(&self) -> Result<StoreStats, StorageError> {
+        StoreStats::of(&self.shared.db)
     }
 
     /// Collects RocksDB's diagnostics. Blocks.
     #[must_use]
-    pub fn report(&self) -> StoreReport {
-        StoreReport::of(&self.shared.db)
+    pub fn report(&self) -> StoreDiagnostics {
+        StoreDiagnostics::of(&self.shared.db)
     }
 
     /// The blocking form of [`LogStore::state`].
@@ -165,9 +168,9 @@ impl SyncCount {
 impl LogStore for RocksLog {
     /// Blocks only while the queue is full. The disk is then thousands of writes behind, and the
     /// caller can only wait.
-    fn write(&self, write: LogWrite, done: WriteDone) {
+    fn write(&self, write: LogWrite, done: WriteCallback) {
         let queue = self.shared.queue.as_ref().expect("the queue is taken only on drop");
-        if let Err(refused) = queue.send(Queued { write, queued_at: Instant::now(), done }) {
+        if let Err(refused) = queue.send(QueuedWrite { write, queued_at: Instant::now(), done }) {
             let cause = "its thread has exited".to_owned();
             (refused.0.done)(Err(StorageError::Io { operation: "write the log", cause }));
         }
@@ -195,7 +198,7 @@ impl Drop for Shared {
 
 struct Writer {
     db: Arc<DB>,
-    times: Arc<LogTimes>,
+    times: Arc<LogLatencies>,
     sweeper: Sweeper,
     /// The index that the next record must have.
     next: u64,
@@ -203,7 +206,7 @@ struct Writer {
 }
 
 impl Writer {
-    fn run(mut self, jobs: &Receiver<Queued>) {
+    fn run(mut self, jobs: &Receiver<QueuedWrite>) {
         while let Ok(first) = jobs.recv() {
             let mut group_bytes = size_bytes(&first.write);
             let mut group = vec![first];
@@ -231,7 +234,7 @@ impl Writer {
         }
     }
 
-    fn write(&mut self, group: &[Queued]) -> Result<(), StorageError> {
+    fn write(&mut self, group: &[QueuedWrite]) -> Result<(), StorageError> {
         let mut batch = WriteBatch::default();
         for queued in group {
             self.add(&mut batch, &queued.write)?;
@@ -355,25 +358,25 @@ fn read_state(db: &DB) -> Result<LogState, StorageError> {
     let vote: Option<Vote> = message(db, keys::LOG_VOTE, "vote")?;
     let committed: Option<LogPosition> = message(db, keys::LOG_COMMITTED, "committed position")?;
     let purged: Option<LogPosition> = message(db, keys::LOG_PURGED, "purged position")?;
-    let mut records = db.raw_iterator_opt(entries_only());
+    let mut records = db.raw_iterator_opt(entry_range_options());
     records.seek_to_first();
-    let first = found(&records)?;
+    let first = record_at(&records)?;
     records.seek_to_last();
-    let last = found(&records)?;
+    let last = record_at(&records)?;
     if let Some((record, _)) = first {
-        begins_at(purged, record.index)?;
+        check_first_index(purged, record.index)?;
     }
     Ok(LogState { vote, committed, purged, last: last.map(|(_, position)| position).or(purged) })
 }
 
 /// Returns the record at the cursor. The status is checked first, because a failed seek looks like
 /// an empty result and the next seek clears its error.
-fn found(cursor: &DBRawIterator<'_>) -> Result<Option<(LogRecord, LogPosition)>, StorageError> {
+fn record_at(cursor: &DBRawIterator<'_>) -> Result<Option<(LogRecord, LogPosition)>, StorageError> {
     cursor.status().map_err(rocks("read the log"))?;
-    cursor.item().map(|(key, value)| decoded(key, value)).transpose()
+    cursor.item().map(|(key, value)| decode_record(key, value)).transpose()
 }
 
-fn begins_at(purged: Option<LogPosition>, first: u64) -> Result<(), StorageError> {
+fn check_first_index(purged: Option<LogPosition>, first: u64) -> Result<(), StorageError> {
     let expected = purged.map_or(0, |purged| purged.index + 1);
     if first == expected {
         return Ok(());
@@ -381,7 +384,7 @@ fn begins_at(purged: Option<LogPosition>, first: u64) -> Result<(), StorageError
     Err(corrupt("log", format_args!("the first record is {first}, expected {expected}")))
 }
 
-fn entries_only() -> ReadOptions {
+fn entry_range_options() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_iterate_lower_bound(keys::log_entry(0));
     options.set_iterate_upper_bound(keys::LOG_ENTRIES_END);
@@ -393,13 +396,13 @@ fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>, StorageEr
     let state = db.snapshot();
     let purged: Option<LogPosition> = message(&state, keys::LOG_PURGED, "purged position")?;
     let mut expected = range.start.max(purged.map_or(0, |purged| purged.index + 1));
-    let mut options = entries_only();
+    let mut options = entry_range_options();
     options.set_iterate_upper_bound(keys::log_entry(range.end));
     let mut iterator = state.raw_iterator_opt(options);
     iterator.seek(keys::log_entry(range.start));
     let mut records = Vec::new();
     while let Some((key, value)) = iterator.item() {
-        let (record, _) = decoded(key, value)?;
+        let (record, _) = decode_record(key, value)?;
         if record.index != expected {
             return Err(corrupt("log", format_args!("record {expected} is missing, the next one is {}", record.index)));
         }
@@ -412,7 +415,7 @@ fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>, StorageEr
 }
 
 /// Decodes a record. An index that differs from its key is corruption.
-fn decoded(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), StorageError> {
+fn decode_record(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), StorageError> {
     let index = match key.get(1..).map(<[u8; 8]>::try_from) {
         Some(Ok(index)) => u64::from_be_bytes(index),
         _ => return Err(corrupt("log", format_args!("a key has {} bytes, must have 9", key.len()))),

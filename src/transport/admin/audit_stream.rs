@@ -14,12 +14,12 @@ use tonic::Status;
 use crate::consensus::{Consistency, RetryReason};
 use crate::limits;
 use crate::proto::admin;
-use crate::storage::audit::{AuditName, AuditRecord};
+use crate::storage::audit::{AuditHash, AuditRecord};
 use crate::storage::codec::decode_audit_record;
 use crate::storage::{LedgerStore, RocksView, StorageError};
 use crate::transport::admin::events::events;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
@@ -27,7 +27,7 @@ use crate::transport::wire;
 ///
 /// # Errors
 /// `POSITION_AHEAD` if `from` is past that index, and the errors of any linearizable read.
-pub(crate) async fn end_of_history(handler: &Edge<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
+pub(crate) async fn end_index(handler: &Handler<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
     let end = |view: &RocksView| Ok(view.index().map_or(0, |applied| applied + 1));
     let (_, end) = handler.read(Consistency::Linearizable, within, end).await?;
     if from <= end {
@@ -41,11 +41,11 @@ pub(crate) async fn end_of_history(handler: &Edge<ClusterNode>, from: u64, withi
 ///
 /// # Errors
 /// `POSITION_GONE`.
-pub(crate) async fn same_history(handler: &Edge<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
+pub(crate) async fn check_same_history(handler: &Handler<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
     let Some(before) = from.checked_sub(1).filter(|_| !after.is_empty()) else { return Ok(()) };
     let view = handler.node().ledger().view();
-    let page = look_up(handler, move || view.audit_page(before)).await?;
-    if page.first().is_some_and(|record| AuditName::of(record).as_bytes() == after) {
+    let page = read_page(handler, move || view.audit_page(before)).await?;
+    if page.first().is_some_and(|record| AuditHash::of(record).as_bytes() == after) {
         return Ok(());
     }
     let message = format!("the ledger's history before log index {from} differs from the one that the client resumes");
@@ -54,7 +54,7 @@ pub(crate) async fn same_history(handler: &Edge<ClusterNode>, from: u64, after: 
 
 /// Streams the records in `from..end`.
 pub(crate) fn export(
-    handler: Edge<ClusterNode>,
+    handler: Handler<ClusterNode>,
     from: u64,
     end: u64,
 ) -> BoxStream<'static, Result<admin::ExportAuditResponse, Status>> {
@@ -65,7 +65,7 @@ pub(crate) fn export(
                 return Ok(None);
             }
             let view = handler.node().ledger().view();
-            let page = look_up(&handler, move || view.audit_page(from))
+            let page = read_page(&handler, move || view.audit_page(from))
                 .await
                 .map_err(|failure| failure.with("next_index", from).status())?;
             let next = from + page.len() as u64;
@@ -78,7 +78,7 @@ pub(crate) fn export(
 
 /// Streams the events from index `from` until the node stops.
 pub(crate) fn watch(
-    handler: Edge<ClusterNode>,
+    handler: Handler<ClusterNode>,
     from: u64,
     stop: watch::Receiver<bool>,
 ) -> BoxStream<'static, Result<admin::WatchLedgerResponse, Status>> {
@@ -89,7 +89,7 @@ pub(crate) fn watch(
                 biased;
                 // A dropped sender is not a stop signal.
                 Ok(_) = stop.wait_for(|stop| *stop) => Err(Failure::new(Reason::Draining, "the node is stopping")),
-                responses = told_from(&handler, from) => responses,
+                responses = next_events(&handler, from) => responses,
             };
             let responses = responses.map_err(|failure| failure.with("next_index", from).status())?;
             let next = responses.last().map_or(from, |last| last.next_index);
@@ -101,42 +101,42 @@ pub(crate) fn watch(
 
 /// Returns the next page of events, or a progress marker if the log is idle for a while or its new
 /// entries have no events.
-async fn told_from(handler: &Edge<ClusterNode>, from: u64) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
+async fn next_events(handler: &Handler<ClusterNode>, from: u64) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
     match timeout(limits::WATCH_PROGRESS_INTERVAL, handler.node().applied(from)).await {
         Ok(true) => {}
         Ok(false) => return Err(Failure::new(Reason::NodeStopped, "consensus has stopped")),
         // Either the log is idle or this node is partitioned. Only a quorum read can tell which.
         Err(_) => {
-            if end_of_history(handler, from, limits::WATCH_PROGRESS_INTERVAL).await? == from {
-                return Ok(vec![mark(from, Vec::new())]);
+            if end_index(handler, from, limits::WATCH_PROGRESS_INTERVAL).await? == from {
+                return Ok(vec![progress_marker(from, Vec::new())]);
             }
         }
     }
     let view = handler.node().ledger().view();
-    let (next_index, next_after, mut responses) = look_up(handler, move || {
+    let (next_index, next_after, mut responses) = read_page(handler, move || {
         let page = view.audit_page(from)?;
-        let decoded = page.iter().map(|record| Ok(told(record, &decode_audit_record(record)?)));
+        let decoded = page.iter().map(|record| Ok(watch_response(record, &decode_audit_record(record)?)));
         let decoded: Result<Vec<_>, StorageError> = decoded.collect();
-        let next_after = page.last().map_or_else(Vec::new, |record| name(record));
+        let next_after = page.last().map_or_else(Vec::new, |record| record_name(record));
         Ok((from + page.len() as u64, next_after, decoded?.into_iter().flatten().collect::<Vec<_>>()))
     })
     .await?;
     if responses.last().is_none_or(|last| last.next_index < next_index) {
-        responses.push(mark(next_index, next_after));
+        responses.push(progress_marker(next_index, next_after));
     }
     Ok(responses)
 }
 
 /// Builds a progress marker. `next_after` is empty if no record was added since the last response.
-fn mark(next_index: u64, next_after: Vec<u8>) -> admin::WatchLedgerResponse {
+fn progress_marker(next_index: u64, next_after: Vec<u8>) -> admin::WatchLedgerResponse {
     admin::WatchLedgerResponse { next_index, entry: None, next_after }
 }
 
-fn name(stored: &[u8]) -> Vec<u8> {
-    AuditName::of(stored).as_bytes().to_vec()
+fn record_name(stored: &[u8]) -> Vec<u8> {
+    AuditHash::of(stored).as_bytes().to_vec()
 }
 
-fn told(stored: &[u8], record: &AuditRecord) -> Option<admin::WatchLedgerResponse> {
+fn watch_response(stored: &[u8], record: &AuditRecord) -> Option<admin::WatchLedgerResponse> {
     let events = events(record);
     let entry = admin::LedgerEntry {
         log_index: record.position.index,
@@ -145,11 +145,15 @@ fn told(stored: &[u8], record: &AuditRecord) -> Option<admin::WatchLedgerRespons
         events,
     };
     let next_index = record.position.index + 1;
-    (!entry.events.is_empty()).then(|| admin::WatchLedgerResponse { next_index, entry: Some(entry), next_after: name(stored) })
+    (!entry.events.is_empty()).then(|| admin::WatchLedgerResponse {
+        next_index,
+        entry: Some(entry),
+        next_after: record_name(stored),
+    })
 }
 
-async fn look_up<T: Send + 'static>(
-    handler: &Edge<ClusterNode>,
+async fn read_page<T: Send + 'static>(
+    handler: &Handler<ClusterNode>,
     read: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
 ) -> Result<T, Failure> {
     // Checked for every page, because the ledger may diverge after the stream has started.

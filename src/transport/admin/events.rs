@@ -11,19 +11,19 @@ use crate::transport::wire;
 pub(crate) fn events(record: &AuditRecord) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
-        of_command(audited).into_iter().map(event)
+        command_events(audited).into_iter().map(event)
     };
     (0..).zip(record.body.commands()).flat_map(of_one).collect()
 }
 
-fn of_command(audited: &AuditedCommand) -> Vec<Event> {
+fn command_events(audited: &AuditedCommand) -> Vec<Event> {
     if audited.reply.replayed {
         return Vec::new();
     }
     let event = match (&audited.command, &audited.reply.outcome) {
         (_, Outcome::Refused(_)) => return Vec::new(),
         (Command::ExpireOrders { .. }, _) => {
-            let expired = |order: &_| Event::OrderExpired(ended(order));
+            let expired = |order: &_| Event::OrderExpired(order_ended(order));
             return audited.expired.iter().map(expired).collect();
         }
         (Command::PlaceOrder { order, account, series, quantity }, Outcome::OrderPlaced { amount, expires_at }) => {
@@ -49,7 +49,7 @@ fn of_command(audited: &AuditedCommand) -> Vec<Event> {
                 serials,
             })
         }
-        (Command::CancelOrder { order }, _) => Event::OrderCancelled(ended(order)),
+        (Command::CancelOrder { order }, _) => Event::OrderCancelled(order_ended(order)),
         (Command::VoidOrder { order }, Outcome::OrderVoided { refund }) => {
             Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: wire::idr(*refund) })
         }
@@ -72,6 +72,6 @@ fn of_command(audited: &AuditedCommand) -> Vec<Event> {
     vec![event]
 }
 
-fn ended(order: &crate::domain::OrderId) -> admin::OrderEnded {
+fn order_ended(order: &crate::domain::OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order.to_string() }
 }

@@ -14,9 +14,9 @@ use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::scan_ledger_response::Item;
 use crate::storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
-use crate::transport::admin::streaming::Reader;
+use crate::transport::admin::streaming::ResponseSender;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
@@ -24,9 +24,9 @@ use crate::transport::wire;
 pub(crate) fn send_scan(
     scan: &LedgerScan,
     node_id: u64,
-    sender: &Reader<admin::ScanLedgerResponse>,
+    sender: &ResponseSender<admin::ScanLedgerResponse>,
 ) -> Result<Result<(), Status>, StorageError> {
-    let send = |item| sender.give_blocking(admin::ScanLedgerResponse { item: Some(item) });
+    let send = |item| sender.send_blocking(admin::ScanLedgerResponse { item: Some(item) });
     let meta = scan.meta();
     let header = Item::Header(admin::ScanHeader {
         node_id,
@@ -58,7 +58,7 @@ pub(crate) fn send_scan(
 
 /// Streams the log page by page, up to and including index `until`.
 pub(crate) fn export(
-    handler: Edge<ClusterNode>,
+    handler: Handler<ClusterNode>,
     first: Vec<CommittedEntry>,
     until: u64,
 ) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
@@ -72,12 +72,15 @@ pub(crate) fn export(
             } else {
                 handler.node().export_log(last + 1, limits::EXPORT_ENTRIES_PAGE).await.map(Some)
             };
-            let mut responses: Vec<_> =
-                page.into_iter().filter(|entry| entry.position.index <= until).map(|entry| Ok(exported(entry))).collect();
+            let mut responses: Vec<_> = page
+                .into_iter()
+                .filter(|entry| entry.position.index <= until)
+                .map(|entry| Ok(export_response(entry)))
+                .collect();
             match rest {
                 Ok(rest) => Some((stream::iter(responses), rest)),
                 Err(error) => {
-                    responses.push(Err(unexported(&handler, error).status()));
+                    responses.push(Err(export_failure(&handler, error).status()));
                     Some((stream::iter(responses), None))
                 }
             }
@@ -86,7 +89,7 @@ pub(crate) fn export(
     stream::unfold(Some(first), next_page).flatten().boxed()
 }
 
-pub(crate) fn unexported(handler: &Edge<ClusterNode>, error: ExportError) -> Failure {
+pub(crate) fn export_failure(handler: &Handler<ClusterNode>, error: ExportError) -> Failure {
     match error {
         ExportError::Purged { first_index } => {
             Failure::new(Reason::LogPurged, error.to_string()).with("first_index", first_index)
@@ -95,14 +98,14 @@ pub(crate) fn unexported(handler: &Edge<ClusterNode>, error: ExportError) -> Fai
     }
 }
 
-fn exported(entry: CommittedEntry) -> admin::ExportLogResponse {
+fn export_response(entry: CommittedEntry) -> admin::ExportLogResponse {
     let (proposed_at_ms, commands) = match entry.body {
-        EntryBody::Commands(batch) => (wire::ms(batch.proposed_at.0), batch.commands.iter().map(logged).collect()),
+        EntryBody::Commands(batch) => (wire::ms(batch.proposed_at.0), batch.commands.iter().map(logged_command).collect()),
         EntryBody::Blank | EntryBody::Membership(_) => (0, Vec::new()),
     };
     admin::ExportLogResponse { log_index: entry.position.index, term: entry.position.term, proposed_at_ms, commands }
 }
 
-fn logged(command: &Command) -> admin::LoggedCommand {
+fn logged_command(command: &Command) -> admin::LoggedCommand {
     admin::LoggedCommand { command: Some(wire::logged_command(command)) }
 }

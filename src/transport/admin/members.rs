@@ -12,30 +12,30 @@ use crate::proto::admin::member_service_server::MemberService;
 use crate::storage::LedgerStore as _;
 use crate::transport::admin::status;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::ClusterIdentity;
 use crate::transport::wire::{deadline, validate};
 
 pub struct Members {
-    handler: Edge<ClusterNode>,
+    handler: Handler<ClusterNode>,
     identity: ClusterIdentity,
     calls: Arc<CallMetrics>,
 }
 
 impl Members {
     #[must_use]
-    pub fn new(handler: Edge<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
+    pub fn new(handler: Handler<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
         Self { handler, identity, calls }
     }
 
     async fn change(&self, change: MemberChange, dry_run: bool, within: Duration) -> Result<admin::MemberPlan, Failure> {
         let made = self.handler.node().change_members(change, dry_run, within).await;
-        made.map(plan).map_err(|error| self.told(error))
+        made.map(plan).map_err(|error| self.failure(error))
     }
 
-    fn told(&self, error: MemberError) -> Failure {
+    fn failure(&self, error: MemberError) -> Failure {
         let leader = if let MemberError::NotLeader { leader } = &error { *leader } else { None };
         self.handler.with_leader(error.into(), leader)
     }
@@ -44,7 +44,7 @@ impl Members {
         let node = self.handler.node();
         let now = node.status();
         if !now.leads() {
-            return Err(self.told(MemberError::NotLeader { leader: now.leader }));
+            return Err(self.failure(MemberError::NotLeader { leader: now.leader }));
         }
         let meta = node.ledger().meta();
         let tokens = meta.cluster.tokens.iter().map(|(id, token)| admin::OpenToken {
@@ -78,7 +78,7 @@ impl Members {
         let secret = validate::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
         let issued = self.handler.node().issue_token(token, secret, valid_for_ms, within).await;
-        let issued = issued.map_err(|error| self.told(error))?;
+        let issued = issued.map_err(|error| self.failure(error))?;
         let identity = self.identity.data().identity();
         let members = self.handler.node().status().members;
         Ok(admin::CreateJoinTokenResponse {
@@ -127,7 +127,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
-        let within = deadline::within(request.metadata());
+        let within = deadline::budget(request.metadata());
         let created = async { Ok(Response::new(self.create_token(request.into_inner(), within).await?)) };
         self.calls.create_join_token.count(created).await
     }
@@ -136,7 +136,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::PromoteMemberRequest>,
     ) -> Result<Response<admin::PromoteMemberResponse>, Status> {
-        let (within, request) = (deadline::within(request.metadata()), request.into_inner());
+        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
         let promoted = async {
             let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, within).await?);
@@ -149,7 +149,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::RemoveMemberRequest>,
     ) -> Result<Response<admin::RemoveMemberResponse>, Status> {
-        let (within, request) = (deadline::within(request.metadata()), request.into_inner());
+        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
         let removed = async {
             let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, within).await?);
@@ -162,7 +162,7 @@ impl MemberService for Members {
         &self,
         request: Request<admin::ReplaceMemberRequest>,
     ) -> Result<Response<admin::ReplaceMemberResponse>, Status> {
-        let (within, request) = (deadline::within(request.metadata()), request.into_inner());
+        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
         let replaced = async {
             let (old, new) = (request.old_node_id, request.new_node_id);
             let change = MemberChange::Replace { old: node_id("old_node_id", old)?, new: node_id("new_node_id", new)? };
@@ -177,7 +177,7 @@ impl MemberService for Members {
 }
 
 /// Validated ids from the request of a joining node.
-pub(crate) struct Presented {
+pub(crate) struct JoinIds {
     pub(crate) token: [u8; 16],
     pub(crate) joiner: [u8; 16],
 }
@@ -186,8 +186,8 @@ pub(crate) struct Presented {
 ///
 /// # Errors
 /// `INVALID_FIELD`, or `OTHER_CLUSTER` if the token belongs to another cluster.
-pub(crate) fn presented(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<Presented, Failure> {
-    let presented = Presented {
+pub(crate) fn validate_admit_request(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<JoinIds, Failure> {
+    let presented = JoinIds {
         token: validate::fixed_bytes("token_id", &request.token_id)?,
         joiner: validate::fixed_bytes("joiner", &request.joiner)?,
     };

@@ -23,41 +23,41 @@ use crate::domain::{Command, Outcome};
 use crate::proto::storage::MemberNode;
 use crate::proto::v1;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::{self, ClusterIdentity};
 use crate::transport::wire;
 use members::Members;
-use pagination::Lists;
-use streaming::LongAnswers;
-use support::{LooksInside, Support};
+use pagination::Paginator;
+use streaming::ResponseStreamLimiter;
+use support::{Diagnostics, Support};
 
 pub struct Admin {
-    handler: Edge<ClusterNode>,
+    handler: Handler<ClusterNode>,
     identity: ClusterIdentity,
     /// The configured members, from which `Init` creates the cluster.
     members: Vec<MemberNode>,
     calls: Arc<CallMetrics>,
-    exports: LongAnswers,
-    watches: LongAnswers,
+    exports: ResponseStreamLimiter,
+    watches: ResponseStreamLimiter,
     stop: watch::Receiver<bool>,
-    lists: Lists,
+    lists: Paginator,
     started: Instant,
 }
 
 impl Admin {
     #[must_use]
     pub fn new(
-        handler: Edge<ClusterNode>,
+        handler: Handler<ClusterNode>,
         identity: ClusterIdentity,
         members: Vec<MemberNode>,
         calls: Arc<CallMetrics>,
         started: Instant,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        let (exports, watches) = (LongAnswers::whole(stop.clone()), LongAnswers::watches(stop.clone()));
-        Self { handler, identity, members, calls, exports, watches, stop, lists: Lists::default(), started }
+        let (exports, watches) = (ResponseStreamLimiter::exports(stop.clone()), ResponseStreamLimiter::watches(stop.clone()));
+        Self { handler, identity, members, calls, exports, watches, stop, lists: Paginator::default(), started }
     }
 
     /// Creates the `MemberService` of the same port.
@@ -66,7 +66,7 @@ impl Admin {
     }
 
     /// Creates the `SupportService` of the same port. `node` supplies the diagnostics.
-    pub(super) fn support(&self, node: Arc<dyn LooksInside>) -> Support {
+    pub(super) fn support(&self, node: Arc<dyn Diagnostics>) -> Support {
         Support::new(node, self.calls.clone(), self.stop.clone())
     }
 

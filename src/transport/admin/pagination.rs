@@ -17,35 +17,35 @@ use crate::limits;
 use crate::proto::v1;
 use crate::storage::{Page, RocksView, StorageError};
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 
 /// Snapshot and filter of one list.
 #[derive(Clone)]
-struct Kept {
+struct OpenList {
     view: RocksView,
     mark: v1::ReadMark,
     filter: String,
     used_at: Instant,
     /// The last page has been read. The list is retained in case the client did not receive it.
-    is_read: bool,
+    is_fully_read: bool,
 }
 
 /// Lists that are being paged through. Clones are cheap and share their state.
 #[derive(Clone, Default)]
-pub struct Lists {
-    kept: Arc<Mutex<BTreeMap<Uuid, Kept>>>,
+pub struct Paginator {
+    kept: Arc<Mutex<BTreeMap<Uuid, OpenList>>>,
 }
 
 /// Position from which a list continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Token {
+struct PageToken {
     node_id: u64,
     list: Uuid,
     from: Vec<u8>,
 }
 
-impl Token {
+impl PageToken {
     /// Returns `None` if `text` is not a token.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.splitn(3, '.');
@@ -58,12 +58,12 @@ impl Token {
     }
 }
 
-impl Lists {
+impl Paginator {
     /// Reads one page. Returns its read mark, its records and the next page's token, which is empty
     /// after the last page.
     pub(crate) async fn page<R: Send + 'static>(
         &self,
-        handler: &Edge<ClusterNode>,
+        handler: &Handler<ClusterNode>,
         token: &str,
         filter: String,
         within: Duration,
@@ -73,17 +73,17 @@ impl Lists {
         if token.is_empty() {
             let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
             let (mark, (view, page)) = handler.read(Consistency::Linearizable, within, first).await?;
-            let next = page.next.map(|from| self.keep(node_id, view, mark, filter, from)).transpose()?;
+            let next = page.next.map(|from| self.retain(node_id, view, mark, filter, from)).transpose()?;
             return Ok((mark, page.records, next.unwrap_or_default()));
         }
-        let (token, view, mark) = self.go_on(node_id, token, &filter)?;
+        let (token, view, mark) = self.resume(node_id, token, &filter)?;
         let from = token.from.clone();
         let page = handler.look_up(Instant::now() + within, move || read(&view, &from)).await?;
         let next = match page.next {
-            Some(from) => Token { from, ..token }.text(),
+            Some(from) => PageToken { from, ..token }.text(),
             None => {
                 if let Some(list) = self.kept().get_mut(&token.list) {
-                    list.is_read = true;
+                    list.is_fully_read = true;
                 }
                 String::new()
             }
@@ -91,7 +91,7 @@ impl Lists {
         Ok((mark, page.records, next))
     }
 
-    fn kept(&self) -> MutexGuard<'_, BTreeMap<Uuid, Kept>> {
+    fn kept(&self) -> MutexGuard<'_, BTreeMap<Uuid, OpenList>> {
         self.kept.lock()
     }
 
@@ -100,8 +100,9 @@ impl Lists {
     ///
     /// # Errors
     /// `INVALID_FIELD` if the token is malformed or belongs to another filter, or `LIST_EXPIRED`.
-    fn go_on(&self, node_id: u64, token: &str, filter: &str) -> Result<(Token, RocksView, v1::ReadMark), Failure> {
-        let token = Token::parse(token).ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
+    fn resume(&self, node_id: u64, token: &str, filter: &str) -> Result<(PageToken, RocksView, v1::ReadMark), Failure> {
+        let token =
+            PageToken::parse(token).ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
         if token.node_id != node_id {
             let message =
                 format!("the list is on node {}: send the request there, or start again without a token", token.node_id);
@@ -123,7 +124,7 @@ impl Lists {
     ///
     /// # Errors
     /// `OVERLOADED` if the maximum number of lists is already open.
-    fn keep(
+    fn retain(
         &self,
         node_id: u64,
         view: RocksView,
@@ -134,19 +135,19 @@ impl Lists {
         let list = Uuid::now_v7();
         {
             let mut kept = self.kept();
-            make_room(&mut kept)?;
-            kept.insert(list, Kept { view, mark, filter, used_at: Instant::now(), is_read: false });
+            evict_if_full(&mut kept)?;
+            kept.insert(list, OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false });
         }
-        tokio::spawn(self.clone().forget_when_idle(list));
-        Ok(Token { node_id, list, from }.text())
+        tokio::spawn(self.clone().expire_when_idle(list));
+        Ok(PageToken { node_id, list, from }.text())
     }
 
-    async fn forget_when_idle(self, list: Uuid) {
+    async fn expire_when_idle(self, list: Uuid) {
         loop {
             let idle_at = {
                 let mut kept = self.kept();
                 let Some(used_at) = kept.get(&list).map(|list| list.used_at) else { return };
-                let idle_at = used_at + limits::LIST_KEPT_FOR;
+                let idle_at = used_at + limits::LIST_IDLE_TIMEOUT;
                 if idle_at <= Instant::now() {
                     kept.remove(&list);
                     return;
@@ -163,13 +164,13 @@ impl Lists {
 ///
 /// # Errors
 /// `OVERLOADED` if all lists are in use.
-fn make_room(kept: &mut BTreeMap<Uuid, Kept>) -> Result<(), Failure> {
-    if kept.len() < limits::LISTS_KEPT_MAX {
+fn evict_if_full(kept: &mut BTreeMap<Uuid, OpenList>) -> Result<(), Failure> {
+    if kept.len() < limits::OPEN_LISTS_MAX {
         return Ok(());
     }
-    let (id, idlest) = kept.iter().min_by_key(|(_, list)| (!list.is_read, list.used_at)).expect("the map is full");
-    if !idlest.is_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
-        let message = format!("{} lists are already being read", limits::LISTS_KEPT_MAX);
+    let (id, idlest) = kept.iter().min_by_key(|(_, list)| (!list.is_fully_read, list.used_at)).expect("the map is full");
+    if !idlest.is_fully_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
+        let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
         return Err(Failure::new(Reason::Overloaded, message));
     }
     let id = *id;
@@ -183,10 +184,10 @@ mod tests {
 
     #[test]
     fn token_round_trips_and_rejects_other_text() {
-        let token = Token { node_id: 3, list: Uuid::from_u128(7), from: vec![3, 0, 255] };
-        assert_eq!(Token::parse(&token.text()), Some(token.clone()));
+        let token = PageToken { node_id: 3, list: Uuid::from_u128(7), from: vec![3, 0, 255] };
+        assert_eq!(PageToken::parse(&token.text()), Some(token.clone()));
         for text in ["", "3", "3.x.00", &token.text()[1..], &format!("{}0", token.text()), "é.é.é", "7.12"] {
-            assert_eq!(Token::parse(text), None, "{text}");
+            assert_eq!(PageToken::parse(text), None, "{text}");
         }
     }
 }

@@ -3,7 +3,7 @@
 use futures_util::stream::{self, BoxStream};
 use tonic::{Request, Response, Status};
 
-use super::exports::{export, send_scan, unexported};
+use super::exports::{export, export_failure, send_scan};
 use super::{Admin, audit_stream, status};
 use crate::consensus::{Consistency, TransferError};
 use crate::domain::{LedgerView, Outcome};
@@ -50,7 +50,7 @@ impl AdminService for Admin {
         self.calls
             .transfer_leader
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
                 let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
                     let leader = match &error {
@@ -84,7 +84,7 @@ impl AdminService for Admin {
         self.calls
             .trigger_snapshot
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let snapshot_index = self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
                 Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
             })
@@ -98,7 +98,7 @@ impl AdminService for Admin {
         self.calls
             .open_series
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let request = request.into_inner();
                 let command = validate::open_series(&request, self.handler.key_check()).map_err(Failure::from)?;
                 let about = ("series", request.series_code);
@@ -115,7 +115,7 @@ impl AdminService for Admin {
         self.calls
             .set_policy
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::set_policy(request.get_ref()).map_err(Failure::from)?;
                 let about = ("policy", request.get_ref().version.to_string());
                 let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
@@ -131,7 +131,7 @@ impl AdminService for Admin {
         self.calls
             .get_policy
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let in_force = |view: &RocksView| {
                     let version = view.totals()?.policy_version;
                     let policy = view.policy(version)?;
@@ -154,7 +154,7 @@ impl AdminService for Admin {
         self.calls
             .settle_refund
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
                 let about = ("payment", request.into_inner().payment_id);
                 let receipt = self.execute(command, &Outcome::RefundSettled, about, within).await?;
@@ -170,7 +170,7 @@ impl AdminService for Admin {
         self.calls
             .list_refunds_due
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let size = validate::page_size(request.get_ref().page_size).map_err(Failure::from)?;
                 let after = validate::page_after(&request.get_ref().page_token).map_err(Failure::from)?;
                 // Read one extra record to learn whether there is another page.
@@ -193,11 +193,11 @@ impl AdminService for Admin {
         self.calls
             .list_orders
             .count(async {
-                let (within, request) = (deadline::within(request.metadata()), request.get_ref());
+                let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::order_filter(request).map_err(Failure::from)?;
                 let (token, shown) = (&request.page_token, format!("{filter:?}"));
-                let read = move |view: &RocksView, from: &[u8]| view.orders_page(from, size, |order| filter.wants(order));
+                let read = move |view: &RocksView, from: &[u8]| view.orders_page(from, size, |order| filter.matches(order));
                 let (mark, orders, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
                 let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
                 Ok(Response::new(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token }))
@@ -212,12 +212,12 @@ impl AdminService for Admin {
         self.calls
             .list_payments
             .count(async {
-                let (within, request) = (deadline::within(request.metadata()), request.get_ref());
+                let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
                 let (token, shown) = (&request.page_token, format!("{filter:?}"));
                 let read = move |view: &RocksView, from: &[u8]| {
-                    view.payments_page(from, size, filter.gateway.as_ref(), |payment| filter.pick(view, payment))
+                    view.payments_page(from, size, filter.gateway.as_ref(), |payment| filter.select(view, payment))
                 };
                 let (mark, payments, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
                 let to_wire = |(payment, refund): &(_, Option<_>)| wire::payment(payment, refund.as_ref().map(wire::refund));
@@ -234,7 +234,7 @@ impl AdminService for Admin {
         self.calls
             .list_series
             .count(async {
-                let within = deadline::within(request.metadata());
+                let within = deadline::budget(request.metadata());
                 let (mark, series) = self.handler.read(Consistency::Linearizable, within, |view| view.all_series()).await?;
                 let series = series.iter().map(wire::series).collect();
                 Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
@@ -251,14 +251,14 @@ impl AdminService for Admin {
         _request: Request<admin::ScanLedgerRequest>,
     ) -> Result<Response<Self::ScanLedgerStream>, Status> {
         let call = self.calls.scan_ledger.start();
-        let permit = match self.exports.begin() {
+        let permit = match self.exports.try_acquire() {
             Ok(permit) => permit,
-            Err(failure) => return Err(ended(call, failure)),
+            Err(failure) => return Err(fail_call(call, failure)),
         };
         let scan = self.node().ledger().scan();
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
-        let records = permit.of_blocking(limits::LONG_ANSWER_RECORDS_AHEAD, move |sender| {
+        let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
             send_scan(&scan, node_id, sender).unwrap_or_else(|error| Err(handler.stop_for(error).status()))
         });
         Ok(Response::new(call.until_the_end_of(records)))
@@ -268,9 +268,9 @@ impl AdminService for Admin {
 
     async fn export_log(&self, request: Request<admin::ExportLogRequest>) -> Result<Response<Self::ExportLogStream>, Status> {
         let call = self.calls.export_log.start();
-        let permit = match self.exports.begin() {
+        let permit = match self.exports.try_acquire() {
             Ok(permit) => permit,
-            Err(failure) => return Err(ended(call, failure)),
+            Err(failure) => return Err(fail_call(call, failure)),
         };
         let from = request.into_inner().from_index;
         let Some(applied) = self.node().status().applied else {
@@ -279,10 +279,10 @@ impl AdminService for Admin {
         // Read the first page now, so that an unavailable start index fails the call itself.
         let first = match self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await {
             Ok(first) => first,
-            Err(error) => return Err(ended(call, unexported(&self.handler, error))),
+            Err(error) => return Err(fail_call(call, export_failure(&self.handler, error))),
         };
         let entries = export(self.handler.clone(), first, applied.index);
-        let entries = permit.of_stream(from, entries, limits::LONG_ANSWER_RECORDS_AHEAD, |entry| entry.log_index + 1);
+        let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
         Ok(Response::new(call.until_the_end_of(entries)))
     }
 
@@ -293,16 +293,16 @@ impl AdminService for Admin {
         request: Request<admin::ExportAuditRequest>,
     ) -> Result<Response<Self::ExportAuditStream>, Status> {
         let call = self.calls.export_audit.start();
-        let (within, from) = (deadline::within(request.metadata()), request.into_inner().from_index);
+        let (within, from) = (deadline::budget(request.metadata()), request.into_inner().from_index);
         let begun = async {
-            let permit = self.exports.begin()?;
-            let end = audit_stream::end_of_history(&self.handler, from, within).await?;
+            let permit = self.exports.try_acquire()?;
+            let end = audit_stream::end_index(&self.handler, from, within).await?;
             let records = audit_stream::export(self.handler.clone(), from, end);
-            Ok(permit.of_stream(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1))
+            Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1))
         };
         match begun.await {
             Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
-            Err(failure) => Err(ended(call, failure)),
+            Err(failure) => Err(fail_call(call, failure)),
         }
     }
 
@@ -313,18 +313,18 @@ impl AdminService for Admin {
         request: Request<admin::WatchLedgerRequest>,
     ) -> Result<Response<Self::WatchLedgerStream>, Status> {
         let call = self.calls.watch_ledger.start();
-        let (within, request) = (deadline::within(request.metadata()), request.into_inner());
+        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
         let from = request.from_index;
         let begun = async {
-            let permit = self.watches.begin()?;
-            audit_stream::end_of_history(&self.handler, from, within).await?;
-            audit_stream::same_history(&self.handler, from, &request.after).await?;
+            let permit = self.watches.try_acquire()?;
+            audit_stream::end_index(&self.handler, from, within).await?;
+            audit_stream::check_same_history(&self.handler, from, &request.after).await?;
             let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
-            Ok(permit.of_stream(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
+            Ok(permit.forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
         };
         match begun.await {
             Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
-            Err(failure) => Err(ended(call, failure)),
+            Err(failure) => Err(fail_call(call, failure)),
         }
     }
 
@@ -346,7 +346,7 @@ impl AdminService for Admin {
 }
 
 /// Records a call that failed before its stream started.
-fn ended(call: Call, failure: Failure) -> Status {
+fn fail_call(call: Call, failure: Failure) -> Status {
     let status = failure.status();
     call.end(status.code());
     status

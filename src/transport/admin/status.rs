@@ -8,12 +8,16 @@ use crate::limits;
 use crate::proto::admin;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{LogPosition, RocksView};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::wire;
 
 /// Returns the status immediately, even without a leader.
-pub(crate) async fn status(handler: &Edge<ClusterNode>, identity: &NodeIdentity, started: Instant) -> admin::GetStatusResponse {
+pub(crate) async fn status(
+    handler: &Handler<ClusterNode>,
+    identity: &NodeIdentity,
+    started: Instant,
+) -> admin::GetStatusResponse {
     // Sample purged, snapshot, applied, committed and last index in that order, so that none
     // appears to be ahead of the next.
     let earlier = handler.node().status();

@@ -22,9 +22,9 @@ use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 
 /// Concurrency limit for one kind of stream.
-pub(crate) struct LongAnswers {
+pub(crate) struct ResponseStreamLimiter {
     /// Name of the kind, for error messages.
-    what: &'static str,
+    kind: &'static str,
     permits: Arc<Semaphore>,
     streams_max: usize,
     /// How long one record may wait for the client to read it.
@@ -33,10 +33,10 @@ pub(crate) struct LongAnswers {
     stop: watch::Receiver<bool>,
 }
 
-impl LongAnswers {
+impl ResponseStreamLimiter {
     /// Limit for scans and exports.
-    pub(crate) fn whole(stop: watch::Receiver<bool>) -> Self {
-        Self::new("scans and exports", limits::LONG_ANSWERS_MAX, stop)
+    pub(crate) fn exports(stop: watch::Receiver<bool>) -> Self {
+        Self::new("scans and exports", limits::STREAMING_RESPONSES_MAX, stop)
     }
 
     /// Limit for watches.
@@ -51,41 +51,41 @@ impl LongAnswers {
 
     fn new(what: &'static str, streams_max: usize, stop: watch::Receiver<bool>) -> Self {
         let permits = Arc::new(Semaphore::new(streams_max));
-        Self { what, permits, streams_max, read_within: limits::LONG_ANSWER_READ_WITHIN, stop }
+        Self { kind: what, permits, streams_max, read_within: limits::STREAMING_READ_TIMEOUT, stop }
     }
 
     /// # Errors
     /// `OVERLOADED` if the maximum number of streams is already running.
-    pub(crate) fn begin(&self) -> Result<LongAnswer, Failure> {
+    pub(crate) fn try_acquire(&self) -> Result<ResponseStreamPermit, Failure> {
         let permit =
             self.permits.clone().try_acquire_owned().map_err(|_| {
-                Failure::new(Reason::Overloaded, format!("{} {} are already running", self.streams_max, self.what))
+                Failure::new(Reason::Overloaded, format!("{} {} are already running", self.streams_max, self.kind))
             })?;
-        Ok(LongAnswer { permit, read_within: self.read_within, stop: self.stop.clone() })
+        Ok(ResponseStreamPermit { permit, read_within: self.read_within, stop: self.stop.clone() })
     }
 }
 
 /// Permit to run one stream. It is released when the stream ends.
-pub(crate) struct LongAnswer {
+pub(crate) struct ResponseStreamPermit {
     permit: OwnedSemaphorePermit,
     read_within: Duration,
     stop: watch::Receiver<bool>,
 }
 
-impl LongAnswer {
+impl ResponseStreamPermit {
     /// Runs `produce` on its own blocking thread and streams its records, buffering at most `ahead`
     /// of them.
-    pub(crate) fn of_blocking<T: Send + 'static>(
+    pub(crate) fn spawn_blocking<T: Send + 'static>(
         self,
         ahead: usize,
-        produce: impl FnOnce(&Reader<T>) -> Result<(), Status> + Send + 'static,
+        produce: impl FnOnce(&ResponseSender<T>) -> Result<(), Status> + Send + 'static,
     ) -> BoxStream<'static, Result<T, Status>> {
         let (sender, records) = self.channel(ahead);
         let produced = tokio::task::spawn_blocking(move || {
             let _permit = self.permit;
             produce(&sender)
         });
-        read(records, produced)
+        response_stream(records, produced)
     }
 
     /// Forwards a stream that starts at log index `from`, at the client's pace, buffering at most
@@ -93,7 +93,7 @@ impl LongAnswer {
     ///
     /// If the client stops reading, the error carries the `next_index` of the last response that it
     /// is sent. The client can resume there without a gap or a duplicate.
-    pub(crate) fn of_stream<T: Send + 'static>(
+    pub(crate) fn forward<T: Send + 'static>(
         self,
         from: u64,
         mut answers: impl Stream<Item = Result<T, Status>> + Send + Unpin + 'static,
@@ -106,7 +106,7 @@ impl LongAnswer {
             // Detect a disconnect even while there is nothing to send.
             let (stop, mut next) = (sender.stop.clone(), from);
             while let Some(answer) = tokio::select! {
-                () = sender.records.closed() => return Err(hung_up()),
+                () = sender.records.closed() => return Err(disconnected()),
                 answer = answers.next() => answer,
             } {
                 let answer = answer?;
@@ -116,40 +116,40 @@ impl LongAnswer {
                 }
                 let given = tokio::select! {
                     biased;
-                    given = sender.give(answer) => given,
+                    given = sender.send(answer) => given,
                     () = stopped(stop.clone()) => return Err(draining(next)),
                 };
-                given.map_err(|unread| sender.refusal(&unread, Some(next)))?;
+                given.map_err(|unread| sender.send_error(&unread, Some(next)))?;
                 next = behind;
             }
             Ok(())
         });
-        read(records, produced)
+        response_stream(records, produced)
     }
 
-    fn channel<T>(&self, ahead: usize) -> (Reader<T>, mpsc::Receiver<T>) {
+    fn channel<T>(&self, ahead: usize) -> (ResponseSender<T>, mpsc::Receiver<T>) {
         let (records, read) = mpsc::channel(ahead);
-        (Reader { records, read_within: self.read_within, stop: self.stop.clone() }, read)
+        (ResponseSender { records, read_within: self.read_within, stop: self.stop.clone() }, read)
     }
 }
 
 /// The producer's end of a response stream.
-pub(crate) struct Reader<T> {
+pub(crate) struct ResponseSender<T> {
     records: mpsc::Sender<T>,
     read_within: Duration,
     stop: watch::Receiver<bool>,
 }
 
-impl<T> Reader<T> {
+impl<T> ResponseSender<T> {
     /// # Errors
     /// The client has disconnected or stopped reading.
-    async fn give(&self, record: T) -> Result<(), SendTimeoutError<T>> {
+    async fn send(&self, record: T) -> Result<(), SendTimeoutError<T>> {
         self.records.send_timeout(record, self.read_within).await
     }
 
     /// Builds the status for a failed send. `next_index` is set if the stream can be resumed.
-    fn refusal(&self, unread: &SendTimeoutError<T>, next_index: Option<u64>) -> Status {
-        let SendTimeoutError::Timeout(_) = unread else { return hung_up() };
+    fn send_error(&self, unread: &SendTimeoutError<T>, next_index: Option<u64>) -> Status {
+        let SendTimeoutError::Timeout(_) = unread else { return disconnected() };
         let message = format!("the client read nothing from the stream for {}", humantime::format_duration(self.read_within));
         let failure = Failure::new(Reason::Overloaded, message);
         match next_index {
@@ -162,12 +162,12 @@ impl<T> Reader<T> {
     ///
     /// # Errors
     /// The client has disconnected or stopped reading.
-    pub(crate) fn give_blocking(&self, record: T) -> Result<(), Status> {
+    pub(crate) fn send_blocking(&self, record: T) -> Result<(), Status> {
         match self.records.try_send(record) {
             Ok(()) => Ok(()),
-            Err(TrySendError::Closed(_)) => Err(hung_up()),
+            Err(TrySendError::Closed(_)) => Err(disconnected()),
             Err(TrySendError::Full(record)) => {
-                Handle::current().block_on(self.give(record)).map_err(|unread| self.refusal(&unread, None))
+                Handle::current().block_on(self.send(record)).map_err(|unread| self.send_error(&unread, None))
             }
         }
     }
@@ -178,12 +178,12 @@ fn draining(next_index: u64) -> Status {
 }
 
 /// Status for a disconnected client, which will never see it.
-fn hung_up() -> Status {
+fn disconnected() -> Status {
     Status::cancelled("the client has disconnected")
 }
 
 /// Yields the records, and then the producer's error if there was one.
-fn read<T: Send + 'static>(
+fn response_stream<T: Send + 'static>(
     records: mpsc::Receiver<T>,
     produced: JoinHandle<Result<(), Status>>,
 ) -> BoxStream<'static, Result<T, Status>> {
@@ -203,23 +203,23 @@ mod tests {
 
     const SHORT: Duration = Duration::from_millis(20);
 
-    fn one_at_a_time() -> LongAnswers {
+    fn one_at_a_time() -> ResponseStreamLimiter {
         let (_, stop) = watch::channel(false);
-        LongAnswers { read_within: SHORT, ..LongAnswers::new("answers", 1, stop) }
+        ResponseStreamLimiter { read_within: SHORT, ..ResponseStreamLimiter::new("answers", 1, stop) }
     }
 
-    fn endless(answer: LongAnswer, is_blocking: bool) -> BoxStream<'static, Result<u64, Status>> {
+    fn endless(answer: ResponseStreamPermit, is_blocking: bool) -> BoxStream<'static, Result<u64, Status>> {
         if is_blocking {
-            return answer.of_blocking(limits::LONG_ANSWER_RECORDS_AHEAD, |sender| {
-                (0..).try_for_each(|record| sender.give_blocking(record))
+            return answer.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, |sender| {
+                (0..).try_for_each(|record| sender.send_blocking(record))
             });
         }
-        answer.of_stream(0, stream::iter((0..).map(Ok)), limits::LONG_ANSWER_RECORDS_AHEAD, |record| record + 1)
+        answer.forward(0, stream::iter((0..).map(Ok)), limits::STREAMING_RECORDS_AHEAD, |record| record + 1)
     }
 
-    async fn free(answers: &LongAnswers) -> LongAnswer {
+    async fn free(answers: &ResponseStreamLimiter) -> ResponseStreamPermit {
         loop {
-            if let Ok(answer) = answers.begin() {
+            if let Ok(answer) = answers.try_acquire() {
                 return answer;
             }
             tokio::task::yield_now().await;
@@ -230,29 +230,29 @@ mod tests {
     async fn stalled_reader_releases_permit_and_gets_an_error() {
         for is_blocking in [true, false] {
             let answers = one_at_a_time();
-            let unread = endless(answers.begin().unwrap(), is_blocking);
+            let unread = endless(answers.try_acquire().unwrap(), is_blocking);
             drop(free(&answers).await);
             let mut read: Vec<_> = unread.collect().await;
             let end = read.pop().unwrap().unwrap_err();
             assert_eq!(end.code(), Code::ResourceExhausted);
             // A stream of log entries reports where to resume.
             let next = end.get_details_error_info().unwrap().metadata.get("next_index").cloned();
-            let behind = limits::LONG_ANSWER_RECORDS_AHEAD.to_string();
+            let behind = limits::STREAMING_RECORDS_AHEAD.to_string();
             assert_eq!(next, (!is_blocking).then_some(behind));
-            assert_eq!(read.len(), limits::LONG_ANSWER_RECORDS_AHEAD);
-            assert!(read.into_iter().map(Result::unwrap).eq(0..limits::LONG_ANSWER_RECORDS_AHEAD as u64));
+            assert_eq!(read.len(), limits::STREAMING_RECORDS_AHEAD);
+            assert!(read.into_iter().map(Result::unwrap).eq(0..limits::STREAMING_RECORDS_AHEAD as u64));
         }
     }
 
     #[tokio::test]
     async fn active_stream_continues_and_excess_stream_is_rejected() {
         for is_blocking in [true, false] {
-            let answers = LongAnswers { read_within: Duration::from_secs(60), ..one_at_a_time() };
-            let mut read = endless(answers.begin().unwrap(), is_blocking);
-            for record in 0..10 * limits::LONG_ANSWER_RECORDS_AHEAD as u64 {
+            let answers = ResponseStreamLimiter { read_within: Duration::from_secs(60), ..one_at_a_time() };
+            let mut read = endless(answers.try_acquire().unwrap(), is_blocking);
+            for record in 0..10 * limits::STREAMING_RECORDS_AHEAD as u64 {
                 assert_eq!(read.next().await.unwrap().unwrap(), record);
             }
-            let Err(rejected) = answers.begin() else { panic!("the limit is one stream") };
+            let Err(rejected) = answers.try_acquire() else { panic!("the limit is one stream") };
             assert_eq!(rejected.reason, Reason::Overloaded);
             drop(read);
             free(&answers).await;
@@ -263,12 +263,15 @@ mod tests {
     async fn shutdown_ends_streams_with_the_resume_index() {
         for reads in [false, true] {
             let (stopping, stop) = watch::channel(false);
-            let answers = LongAnswers { read_within: Duration::from_secs(60), ..LongAnswers::new("answers", 1, stop) };
+            let answers = ResponseStreamLimiter {
+                read_within: Duration::from_secs(60),
+                ..ResponseStreamLimiter::new("answers", 1, stop)
+            };
             // Each record covers ten log indexes. The resume index follows the last record that was
             // sent, and is not the index of the next record.
             let next_index = |record: &u64| 10 * (record + 1);
-            let ahead = limits::LONG_ANSWER_RECORDS_AHEAD;
-            let mut answer = answers.begin().unwrap().of_stream(0, stream::iter((0..).map(Ok)), ahead, next_index);
+            let ahead = limits::STREAMING_RECORDS_AHEAD;
+            let mut answer = answers.try_acquire().unwrap().forward(0, stream::iter((0..).map(Ok)), ahead, next_index);
             let mut next: u64 = 0;
             while reads && next < 100 {
                 assert_eq!(answer.next().await.unwrap().unwrap(), next);
@@ -289,13 +292,13 @@ mod tests {
 
     #[tokio::test]
     async fn producer_panic_ends_stream_with_an_error() {
-        let panics = one_at_a_time().begin().unwrap().of_blocking(1, |sender| {
-            sender.give_blocking(1)?;
+        let panics = one_at_a_time().try_acquire().unwrap().spawn_blocking(1, |sender| {
+            sender.send_blocking(1)?;
             panic!("intentional test panic")
         });
         let read: Vec<Result<u64, Status>> = panics.collect().await;
         assert!(read[0].is_ok() && read[1].is_err(), "{read:?}");
-        let whole = one_at_a_time().begin().unwrap().of_blocking(1, |sender| sender.give_blocking(1));
+        let whole = one_at_a_time().try_acquire().unwrap().spawn_blocking(1, |sender| sender.send_blocking(1));
         assert_eq!(whole.map(Result::unwrap).collect::<Vec<u64>>().await, [1]);
     }
 }

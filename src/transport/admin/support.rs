@@ -1,7 +1,7 @@
 //! `stampede.admin.v1.SupportService`: diagnostics of a running node, on the admin port.
 //!
 //! The data belongs neither to the ledger nor to consensus. The process that runs the node supplies
-//! it through [`LooksInside`]. This module applies limits and puts it on the wire.
+//! it through [`Diagnostics`]. This module applies limits and puts it on the wire.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use tonic::{Request, Response, Status};
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::support_service_server::SupportService;
-use crate::transport::admin::streaming::LongAnswers;
+use crate::transport::admin::streaming::ResponseStreamLimiter;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::metrics::CallMetrics;
 use crate::transport::wire::validate;
 
 /// Diagnostics supplied by the process that runs the node. Every method reports the current state.
-pub trait LooksInside: Send + Sync + 'static {
+pub trait Diagnostics: Send + Sync + 'static {
     fn log_level(&self) -> admin::LogLevel;
 
     /// Sets the log filter for the duration `within`. An empty filter restores the configured one
@@ -41,19 +41,19 @@ pub trait LooksInside: Send + Sync + 'static {
 }
 
 pub struct Support {
-    node: Arc<dyn LooksInside>,
+    node: Arc<dyn Diagnostics>,
     calls: Arc<CallMetrics>,
-    bundles: LongAnswers,
+    bundles: ResponseStreamLimiter,
 }
 
 impl Support {
     #[must_use]
-    pub fn new(node: Arc<dyn LooksInside>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
-        Self { node, calls, bundles: LongAnswers::debug_bundles(stop) }
+    pub fn new(node: Arc<dyn Diagnostics>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
+        Self { node, calls, bundles: ResponseStreamLimiter::debug_bundles(stop) }
     }
 
     fn set_log_level(&self, request: &admin::SetLogLevelRequest) -> Result<admin::LogLevel, Failure> {
-        let within = if request.filter.is_empty() { Duration::ZERO } else { validate::log_filter_for(request.for_ms)? };
+        let within = if request.filter.is_empty() { Duration::ZERO } else { validate::log_filter_duration(request.for_ms)? };
         self.node.set_log_level(&request.filter, within).map_err(|problem| Failure::invalid("filter", problem))?;
         Ok(self.node.log_level())
     }
@@ -102,7 +102,8 @@ impl SupportService for Support {
     ) -> Result<Response<Self::CollectDebugFilesStream>, Status> {
         let call = self.calls.collect_debug_files.start();
         let request = request.into_inner();
-        let begun = validate::metrics_apart(request.metrics_apart_ms).and_then(|apart| Ok((apart, self.bundles.begin()?)));
+        let begun =
+            validate::metrics_interval(request.metrics_apart_ms).and_then(|apart| Ok((apart, self.bundles.try_acquire()?)));
         let (apart, answer) = match begun {
             Ok(begun) => begun,
             Err(failure) => {
@@ -112,7 +113,7 @@ impl SupportService for Support {
             }
         };
         let node = self.node.clone();
-        let parts = answer.of_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {
+        let parts = answer.spawn_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {
             let files = node.debug_files(!request.unredacted, apart);
             files.into_iter().try_for_each(|(name, content)| {
                 // An empty file is still sent as one part.
@@ -120,7 +121,7 @@ impl SupportService for Support {
                 let parts = if content.is_empty() { vec![Vec::new()] } else { parts.collect() };
                 let mut parts = parts.into_iter();
                 parts.try_for_each(|content| {
-                    sender.give_blocking(admin::CollectDebugFilesResponse { name: name.clone(), content })
+                    sender.send_blocking(admin::CollectDebugFilesResponse { name: name.clone(), content })
                 })
             })
         });

@@ -12,21 +12,21 @@ use std::time::Duration;
 use crate::limits;
 
 /// Fixed-point scale of the limit: units per order.
-const PARTS: usize = 256;
+const SCALE: usize = 256;
 /// Largest change that one response makes, in those units.
-const STEP: usize = PARTS / 2;
+const STEP: usize = SCALE / 2;
 
-pub(crate) struct OrderLimit(AtomicUsize);
+pub(crate) struct AdaptiveLimit(AtomicUsize);
 
-impl Default for OrderLimit {
+impl Default for AdaptiveLimit {
     fn default() -> Self {
-        Self(AtomicUsize::new(limits::NEW_ORDER_CALLS_MAX * PARTS))
+        Self(AtomicUsize::new(limits::NEW_ORDER_CALLS_MAX * SCALE))
     }
 }
 
-impl OrderLimit {
+impl AdaptiveLimit {
     pub(crate) fn get(&self) -> usize {
-        self.0.load(Relaxed) / PARTS
+        self.0.load(Relaxed) / SCALE
     }
 
     /// Records an order that completed or was abandoned.
@@ -34,11 +34,11 @@ impl OrderLimit {
     /// An order that takes half of its client's `deadline` also counts as slow. Otherwise all
     /// orders could settle at waiting just too long. An order that was not served is no evidence of
     /// spare capacity, however quickly it ended.
-    pub(crate) fn ended(&self, took: Duration, deadline: Duration, was_served: bool) {
-        let target = (deadline / 2).clamp(limits::NEW_ORDER_ANSWER_TARGET_MIN, limits::NEW_ORDER_ANSWER_TARGET);
+    pub(crate) fn record(&self, took: Duration, deadline: Duration, was_served: bool) {
+        let target = (deadline / 2).clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
         let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
-        let (least, most) = (limits::NEW_ORDER_CALLS_MIN * PARTS, limits::NEW_ORDER_CALLS_MAX * PARTS);
+        let (least, most) = (limits::NEW_ORDER_CALLS_MIN * SCALE, limits::NEW_ORDER_CALLS_MAX * SCALE);
         let _never_fails = self.0.fetch_update(Relaxed, Relaxed, |limit| Some((limit + STEP - down).clamp(least, most)));
     }
 }
@@ -50,17 +50,17 @@ mod tests {
     const LONG_DEADLINE: Duration = Duration::from_secs(5);
 
     /// Returns the limit after a sustained surge on a node that needs `each_us` per order.
-    fn settled(limit: &OrderLimit, each_us: u64, deadline: Duration) -> usize {
+    fn settled(limit: &AdaptiveLimit, each_us: u64, deadline: Duration) -> usize {
         for _ in 0..100 {
             let admitted = limit.get();
-            (0..admitted).for_each(|_| limit.ended(Duration::from_micros(each_us * admitted as u64), deadline, true));
+            (0..admitted).for_each(|_| limit.record(Duration::from_micros(each_us * admitted as u64), deadline, true));
         }
         limit.get()
     }
 
     #[test]
     fn converges_on_latency_target_and_tracks_changes() {
-        let limit = OrderLimit::default();
+        let limit = AdaptiveLimit::default();
         for (each_us, deadline, expected) in [
             (1_000, LONG_DEADLINE, 400),
             (100_000, LONG_DEADLINE, limits::NEW_ORDER_CALLS_MIN),
@@ -74,18 +74,18 @@ mod tests {
 
     #[test]
     fn fast_failures_leave_limit_unchanged() {
-        let limit = OrderLimit::default();
+        let limit = AdaptiveLimit::default();
         let before = settled(&limit, 2_000, LONG_DEADLINE);
         for deadline in [Duration::ZERO, LONG_DEADLINE] {
-            (0..1_000).for_each(|_| limit.ended(Duration::from_millis(1), deadline, false));
+            (0..1_000).for_each(|_| limit.record(Duration::from_millis(1), deadline, false));
             assert_eq!(limit.get(), before);
         }
     }
 
     #[test]
     fn one_stall_at_most_halves_limit() {
-        let limit = OrderLimit::default();
-        (0..limit.get()).for_each(|_| limit.ended(LONG_DEADLINE, LONG_DEADLINE, false));
+        let limit = AdaptiveLimit::default();
+        (0..limit.get()).for_each(|_| limit.record(LONG_DEADLINE, LONG_DEADLINE, false));
         assert_eq!(limit.get(), limits::NEW_ORDER_CALLS_MAX / 2);
     }
 }

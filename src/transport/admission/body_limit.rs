@@ -21,7 +21,7 @@ use crate::transport::errors::{Failure, Reason};
 const PREFIX_BYTES: usize = 5;
 
 /// Discards the part of an unwanted body that has already arrived. Returns whether that was all.
-pub(crate) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
+pub(crate) fn discard_received(body: &mut (impl HttpBody + Unpin)) -> bool {
     loop {
         match body.frame().now_or_never() {
             Some(Some(Ok(_))) => {}
@@ -32,30 +32,30 @@ pub(crate) fn has_come(body: &mut (impl HttpBody + Unpin)) -> bool {
 }
 
 /// Request body with optional limits. The guard `G` lives as long as the body.
-pub(crate) struct Bounded<G> {
+pub(crate) struct LimitedBody<G> {
     inner: Body,
-    bounds: Option<Bounds>,
+    bounds: Option<BodyLimits>,
     _guard: G,
 }
 
-struct Bounds {
+struct BodyLimits {
     bytes_max: usize,
     bytes: usize,
     within: Duration,
     /// Timeout, started the first time that the body has to be waited for.
-    late: Option<Pin<Box<Sleep>>>,
+    timeout: Option<Pin<Box<Sleep>>>,
 }
 
-impl Bounded<()> {
+impl LimitedBody<()> {
     /// Limits a unary call to one message of `bytes_max` that must arrive `within` the timeout.
-    pub(crate) fn of_call(inner: Body, bytes_max: usize, within: Duration) -> Self {
-        Self { inner, bounds: Some(Bounds { bytes_max, bytes: 0, within, late: None }), _guard: () }
+    pub(crate) fn unary(inner: Body, bytes_max: usize, within: Duration) -> Self {
+        Self { inner, bounds: Some(BodyLimits { bytes_max, bytes: 0, within, timeout: None }), _guard: () }
     }
 }
 
-impl<G: Send + Unpin + 'static> Bounded<G> {
+impl<G: Send + Unpin + 'static> LimitedBody<G> {
     /// Wraps a stream without limits. Each of its messages is limited where it is read.
-    pub(crate) fn of_stream(inner: Body, guard: G) -> Self {
+    pub(crate) fn streaming(inner: Body, guard: G) -> Self {
         Self { inner, bounds: None, _guard: guard }
     }
 
@@ -64,8 +64,8 @@ impl<G: Send + Unpin + 'static> Bounded<G> {
     }
 }
 
-impl Bounds {
-    fn came(&mut self, bytes: usize) -> Result<(), Status> {
+impl BodyLimits {
+    fn add_bytes(&mut self, bytes: usize) -> Result<(), Status> {
         self.bytes += bytes;
         if self.bytes > self.bytes_max + PREFIX_BYTES {
             let limit = format_args!("must have at most {} bytes", self.bytes_max);
@@ -74,16 +74,16 @@ impl Bounds {
         Ok(())
     }
 
-    fn poll_late(&mut self, context: &mut Context<'_>) -> Poll<Status> {
+    fn poll_timeout(&mut self, context: &mut Context<'_>) -> Poll<Status> {
         let within = self.within;
-        let late = self.late.get_or_insert_with(|| Box::pin(sleep(within)));
+        let late = self.timeout.get_or_insert_with(|| Box::pin(sleep(within)));
         late.as_mut().poll(context).map(|()| {
             Failure::new(Reason::NotInTime, format!("the request was not received in full within {within:?}")).status()
         })
     }
 }
 
-impl<G: Send + Unpin> HttpBody for Bounded<G> {
+impl<G: Send + Unpin> HttpBody for LimitedBody<G> {
     type Data = Bytes;
     type Error = Status;
 
@@ -96,9 +96,9 @@ impl<G: Send + Unpin> HttpBody for Bounded<G> {
         match polled {
             Poll::Ready(Some(Ok(frame))) => {
                 let bytes = frame.data_ref().map_or(0, Bytes::len);
-                Poll::Ready(Some(bounds.came(bytes).map(|()| frame)))
+                Poll::Ready(Some(bounds.add_bytes(bytes).map(|()| frame)))
             }
-            Poll::Pending => bounds.poll_late(context).map(|status| Some(Err(status))),
+            Poll::Pending => bounds.poll_timeout(context).map(|status| Some(Err(status))),
             ended => ended,
         }
     }
@@ -125,16 +125,16 @@ mod tests {
 
     #[tokio::test]
     async fn oversized_body_is_rejected() {
-        let whole = Bounded::of_call(Body::new(StreamBody::new(sent(&[b"pre", b"fixabc"]))), 4, LONG);
+        let whole = LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabc"]))), 4, LONG);
         assert_eq!(whole.collect().await.unwrap().to_bytes().len(), PREFIX_BYTES + 4);
-        let too_long = Bounded::of_call(Body::new(StreamBody::new(sent(&[b"pre", b"fixabcd"]))), 4, LONG);
+        let too_long = LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabcd"]))), 4, LONG);
         assert_eq!(too_long.collect().await.unwrap_err().code(), Code::InvalidArgument);
     }
 
     #[tokio::test]
     async fn incomplete_body_times_out() {
         let begun = sent(&[b"pre"]).chain(stream::pending());
-        let late = Bounded::of_call(Body::new(StreamBody::new(begun)), 4, Duration::from_millis(10));
+        let late = LimitedBody::unary(Body::new(StreamBody::new(begun)), 4, Duration::from_millis(10));
         assert_eq!(late.collect().await.unwrap_err().code(), Code::DeadlineExceeded);
     }
 }

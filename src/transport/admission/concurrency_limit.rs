@@ -11,13 +11,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::limits;
-use crate::transport::admission::adaptive_limit::OrderLimit;
+use crate::transport::admission::adaptive_limit::AdaptiveLimit;
 
 /// Group of calls that share a limit, roughly from last shed to first shed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum CallKind {
     Confirmation,
     Stamping,
     Read,
@@ -25,17 +25,17 @@ pub(crate) enum Kind {
     Batch,
     Stream,
     /// A payment gateway's webhook notification. It has the priority of a confirmation.
-    Notice,
+    Webhook,
 }
 
 pub(crate) const KINDS: usize = 7;
 
-impl Kind {
+impl CallKind {
     pub(crate) const ALL: [Self; KINDS] =
-        [Self::Confirmation, Self::Stamping, Self::Read, Self::NewOrder, Self::Batch, Self::Stream, Self::Notice];
+        [Self::Confirmation, Self::Stamping, Self::Read, Self::NewOrder, Self::Batch, Self::Stream, Self::Webhook];
 
     /// Classifies a call by the method name in its path.
-    pub(crate) fn of(method: &str) -> Self {
+    pub(crate) fn from_method(method: &str) -> Self {
         match method {
             "RecordPayment" => Self::Confirmation,
             "CancelOrder" | "VoidOrder" | "StampDocument" => Self::Stamping,
@@ -48,18 +48,18 @@ impl Kind {
 
     /// Returns the priority class under which a shed call is counted. Reads have none. A stream
     /// counts as a batch because its contents are unknown.
-    pub(crate) fn class(self) -> Option<Class> {
+    pub(crate) fn class(self) -> Option<PriorityClass> {
         match self {
-            Self::Confirmation | Self::Notice => Some(Class::Confirmation),
-            Self::Stamping => Some(Class::Stamping),
+            Self::Confirmation | Self::Webhook => Some(PriorityClass::Confirmation),
+            Self::Stamping => Some(PriorityClass::Stamping),
             Self::Read => None,
-            Self::NewOrder => Some(Class::NewOrder),
-            Self::Batch | Self::Stream => Some(Class::Batch),
+            Self::NewOrder => Some(PriorityClass::NewOrder),
+            Self::Batch | Self::Stream => Some(PriorityClass::Batch),
         }
     }
 
     /// Returns the production limits for this kind.
-    fn bounds(self) -> Bounds {
+    fn limits(self) -> CallLimits {
         let (all_max, own_max) = match self {
             Self::Confirmation => (limits::CALLS_MAX, limits::CALLS_MAX),
             Self::Stamping => (limits::CALLS_STAMPING_MAX, limits::CALLS_MAX),
@@ -67,27 +67,27 @@ impl Kind {
             Self::NewOrder => (limits::CALLS_NEW_ORDER_MAX, limits::NEW_ORDER_CALLS_MAX),
             Self::Batch => (limits::CALLS_NEW_ORDER_MAX, limits::CALLS_MAX),
             Self::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
-            Self::Notice => (limits::CALLS_MAX, limits::WEBHOOK_NOTICES_MAX),
+            Self::Webhook => (limits::CALLS_MAX, limits::WEBHOOKS_IN_FLIGHT_MAX),
         };
-        Bounds { all_max, own_max }
+        CallLimits { all_max, own_max }
     }
 
     /// Returns the error message for a shed call. `own_max` is the limit for this kind.
-    fn refusal(self, own_max: usize) -> String {
+    fn shed_message(self, own_max: usize) -> String {
         let own_limit = match self {
             Self::Confirmation | Self::Stamping | Self::Read => return "too many calls are in flight".to_owned(),
             Self::NewOrder => format!("the adaptive limit on new orders in flight (at most {own_max}) is reached"),
             Self::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
             Self::Stream => format!("{own_max} streams are already open"),
-            Self::Notice => format!("{own_max} webhook notifications are in flight"),
+            Self::Webhook => format!("{own_max} webhook notifications are in flight"),
         };
         format!("{own_limit}, or too many calls are in flight in total")
     }
 }
 
-/// Numbers of calls in flight at which the next call of a [`Kind`] is shed.
+/// Numbers of calls in flight at which the next call of a [`CallKind`] is shed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Bounds {
+pub(crate) struct CallLimits {
     /// Limit on the calls of all kinds together.
     pub(crate) all_max: usize,
     /// Limit on the calls of this kind.
@@ -95,86 +95,90 @@ pub(crate) struct Bounds {
 }
 
 /// Concurrency limiter shared by the client port and the webhook port.
-pub(crate) struct Room {
-    bounds: [Bounds; KINDS],
+pub(crate) struct ConcurrencyLimiter {
+    bounds: [CallLimits; KINDS],
     in_flight: [AtomicUsize; KINDS],
     all_in_flight: AtomicUsize,
     batches_bytes: AtomicUsize,
-    order_limit: OrderLimit,
+    order_limit: AdaptiveLimit,
 }
 
-impl Default for Room {
+impl Default for ConcurrencyLimiter {
     fn default() -> Self {
-        Self::with(Kind::bounds)
+        Self::with_limits(CallKind::limits)
     }
 }
 
-impl Room {
-    pub(crate) fn with(bounds: impl Fn(Kind) -> Bounds) -> Self {
+impl ConcurrencyLimiter {
+    pub(crate) fn with_limits(bounds: impl Fn(CallKind) -> CallLimits) -> Self {
         Self {
-            bounds: Kind::ALL.map(bounds),
+            bounds: CallKind::ALL.map(bounds),
             in_flight: Default::default(),
             all_in_flight: AtomicUsize::new(0),
             batches_bytes: AtomicUsize::new(0),
-            order_limit: OrderLimit::default(),
+            order_limit: AdaptiveLimit::default(),
         }
     }
 
     /// Admits a call, or returns `None` if it must be shed.
-    pub(crate) fn enter(self: &Arc<Self>, kind: Kind) -> Option<UnderWay> {
-        let is_shed = kind == Kind::NewOrder && !self.has_for(Kind::Batch);
+    pub(crate) fn try_acquire(self: &Arc<Self>, kind: CallKind) -> Option<Permit> {
+        let is_shed = kind == CallKind::NewOrder && !self.would_admit(CallKind::Batch);
         let all = self.all_in_flight.fetch_add(1, Ordering::Relaxed);
         let own = self.in_flight[kind as usize].fetch_add(1, Ordering::Relaxed);
-        let permit = UnderWay { limiter: self.clone(), kind, batch_bytes: 0, timed: None, was_served: false };
-        (!is_shed && self.is_within(kind, all, own)).then_some(permit)
+        let permit = Permit { limiter: self.clone(), kind, batch_bytes: 0, timed: None, was_served: false };
+        (!is_shed && self.is_within_limits(kind, all, own)).then_some(permit)
     }
 
     /// Returns whether a call of this kind would be admitted now.
-    pub(crate) fn has_for(&self, kind: Kind) -> bool {
-        self.is_within(kind, self.all_in_flight.load(Ordering::Relaxed), self.in_flight[kind as usize].load(Ordering::Relaxed))
+    pub(crate) fn would_admit(&self, kind: CallKind) -> bool {
+        self.is_within_limits(
+            kind,
+            self.all_in_flight.load(Ordering::Relaxed),
+            self.in_flight[kind as usize].load(Ordering::Relaxed),
+        )
     }
 
-    fn is_within(&self, kind: Kind, all: usize, own: usize) -> bool {
+    fn is_within_limits(&self, kind: CallKind, all: usize, own: usize) -> bool {
         let fits = match kind {
-            Kind::NewOrder => own < self.order_limit.get(),
-            Kind::Batch => self.batches_bytes.load(Ordering::Relaxed) < limits::BATCHES_BYTES_HIGH,
+            CallKind::NewOrder => own < self.order_limit.get(),
+            CallKind::Batch => self.batches_bytes.load(Ordering::Relaxed) < limits::BATCHES_BYTES_HIGH,
             _ => true,
         };
-        let Bounds { all_max, own_max } = self.bounds[kind as usize];
+        let CallLimits { all_max, own_max } = self.bounds[kind as usize];
         fits && all < all_max && own < own_max
     }
 
     /// Returns the error message for a shed call of this kind.
-    pub(crate) fn refusal(&self, kind: Kind) -> String {
-        kind.refusal(self.bounds[kind as usize].own_max)
+    pub(crate) fn shed_message(&self, kind: CallKind) -> String {
+        kind.shed_message(self.bounds[kind as usize].own_max)
     }
 }
 
 /// Permit for one call in flight. It is held until the call is answered or its client disconnects,
 /// or, for a stream, until the last batch has been read.
-pub(crate) struct UnderWay {
-    limiter: Arc<Room>,
-    kind: Kind,
+pub(crate) struct Permit {
+    limiter: Arc<ConcurrencyLimiter>,
+    kind: CallKind,
     batch_bytes: usize,
     /// For an admitted new order: when it was admitted, and its client's timeout.
     timed: Option<(Instant, Duration)>,
     was_served: bool,
 }
 
-impl UnderWay {
+impl Permit {
     /// Starts timing a new order. Its latency feeds the adaptive limit, even if the client
     /// disconnects.
     pub(crate) fn timed(mut self, deadline: Duration) -> Self {
-        self.timed = (self.kind == Kind::NewOrder).then(|| (Instant::now(), deadline));
+        self.timed = (self.kind == CallKind::NewOrder).then(|| (Instant::now(), deadline));
         self
     }
 
-    pub(crate) fn answered(mut self, was_served: bool) {
+    pub(crate) fn finish(mut self, was_served: bool) {
         self.was_served = was_served;
     }
 
     /// Charges a batch for the `wire_bytes` received so far. Returns false if it no longer fits.
-    pub(crate) fn has_grown_to(&mut self, wire_bytes: usize) -> bool {
+    pub(crate) fn try_grow_to(&mut self, wire_bytes: usize) -> bool {
         // Add the memory of the commands that these bytes could hold. The shortest takes two bytes.
         let takes = wire_bytes + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
         let bytes = takes - std::mem::replace(&mut self.batch_bytes, takes);
@@ -182,12 +186,12 @@ impl UnderWay {
     }
 }
 
-impl Drop for UnderWay {
+impl Drop for Permit {
     fn drop(&mut self) {
         self.limiter.in_flight[self.kind as usize].fetch_sub(1, Ordering::Relaxed);
         self.limiter.all_in_flight.fetch_sub(1, Ordering::Relaxed);
         if let Some((came, deadline)) = self.timed {
-            self.limiter.order_limit.ended(came.elapsed(), deadline, self.was_served);
+            self.limiter.order_limit.record(came.elapsed(), deadline, self.was_served);
         }
         self.limiter.batches_bytes.fetch_sub(self.batch_bytes, Ordering::Relaxed);
     }
@@ -199,8 +203,9 @@ mod tests {
 
     #[test]
     fn limits_are_nested_by_priority() {
-        let all_max = [Kind::Confirmation, Kind::Stamping, Kind::Read, Kind::NewOrder].map(|kind| kind.bounds().all_max);
+        let all_max =
+            [CallKind::Confirmation, CallKind::Stamping, CallKind::Read, CallKind::NewOrder].map(|kind| kind.limits().all_max);
         assert!(all_max.is_sorted_by(|higher, lower| higher > lower));
-        assert!(Kind::NewOrder.bounds().own_max < limits::CONNECTION_CALLS_MAX as usize, "leaves capacity for payments");
+        assert!(CallKind::NewOrder.limits().own_max < limits::CONNECTION_CALLS_MAX as usize, "leaves capacity for payments");
     }
 }

@@ -30,12 +30,12 @@ use tonic::body::Body;
 use tonic::codegen::{Body as HttpBody, Bytes, Service, StdError};
 use tonic::{Code, Status};
 
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::{RetryReason, SubmitError};
 use crate::limits;
-use crate::transport::admission::body_limit::{Bounded, has_come};
-use crate::transport::admission::concurrency_limit::{KINDS, Kind, Room, UnderWay};
-use crate::transport::connection::http2::{Answer, without_body};
+use crate::transport::admission::body_limit::{LimitedBody, discard_received};
+use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter, KINDS, Permit};
+use crate::transport::connection::http2::{CallResponse, headers_only_response};
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::{CallMetrics, MethodCalls};
@@ -46,37 +46,37 @@ const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
 
 /// Load-shedding layer in front of the service `S`.
 #[derive(Clone)]
-pub(crate) struct Gate<S> {
+pub(crate) struct LoadShed<S> {
     inner: S,
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    limiter: Arc<Room>,
+    limiter: Arc<ConcurrencyLimiter>,
     /// Precomputed responses to a shed call, by kind.
-    refusals: [HeaderMap; KINDS],
+    shed_responses: [HeaderMap; KINDS],
     /// Precomputed responses to a shed order, used round-robin.
-    order_refusals: [HeaderMap; limits::NEW_ORDER_RETRY_DELAYS.len()],
-    orders_refused: AtomicUsize,
+    order_shed_responses: [HeaderMap; limits::NEW_ORDER_RETRY_DELAYS.len()],
+    orders_shed: AtomicUsize,
     /// Precomputed response to a new order while disk space is low.
     disk_low: HeaderMap,
     /// Limits the rejected calls that wait for the rest of their body.
-    late_bodies: Arc<Semaphore>,
+    draining_bodies: Arc<Semaphore>,
     calls: Arc<CallMetrics>,
-    callbacks: Door,
+    callbacks: NodeCallbacks,
 }
 
 /// Callbacks through which the load shedder queries the node and counts rejections.
-pub(crate) struct Door {
+pub(crate) struct NodeCallbacks {
     refuses_new_orders: Box<dyn Fn() -> bool + Send + Sync>,
     /// Counts a call that was shed because too many are in flight.
-    shed: Box<dyn Fn(Class) + Send + Sync>,
+    shed: Box<dyn Fn(PriorityClass) + Send + Sync>,
     /// Counts a new order that was rejected because disk space is low.
     disk_low: Box<dyn Fn() + Send + Sync>,
 }
 
-impl Door {
-    pub(crate) fn of<N: LedgerNode>(node: N) -> Self {
+impl NodeCallbacks {
+    pub(crate) fn new<N: LedgerNode>(node: N) -> Self {
         let (sheds, counts) = (node.clone(), node.clone());
         Self {
             refuses_new_orders: Box::new(move || node.refuses_new_orders()),
@@ -86,22 +86,22 @@ impl Door {
     }
 }
 
-impl<S> Gate<S> {
-    pub(crate) fn new(inner: S, limiter: Arc<Room>, calls: Arc<CallMetrics>, callbacks: Door) -> Self {
-        let refusal = |kind: Kind, delay| {
-            let failure = Failure::new(Reason::Overloaded, limiter.refusal(kind));
-            headers_of(&failure.with_retry_delay(delay).status())
+impl<S> LoadShed<S> {
+    pub(crate) fn new(inner: S, limiter: Arc<ConcurrencyLimiter>, calls: Arc<CallMetrics>, callbacks: NodeCallbacks) -> Self {
+        let refusal = |kind: CallKind, delay| {
+            let failure = Failure::new(Reason::Overloaded, limiter.shed_message(kind));
+            status_headers(&failure.with_retry_delay(delay).status())
         };
-        let refusals = Kind::ALL.map(|kind| refusal(kind, limits::RETRY_DELAY_OVERLOADED));
-        let order_refusals = limits::NEW_ORDER_RETRY_DELAYS.map(|delay| refusal(Kind::NewOrder, delay));
+        let refusals = CallKind::ALL.map(|kind| refusal(kind, limits::RETRY_DELAY_OVERLOADED));
+        let order_refusals = limits::NEW_ORDER_RETRY_DELAYS.map(|delay| refusal(CallKind::NewOrder, delay));
         let disk_low = SubmitError::Retry { leader: None, reason: RetryReason::DiskLow };
         let shared = Shared {
             limiter,
-            refusals,
-            order_refusals,
-            orders_refused: AtomicUsize::new(0),
-            disk_low: headers_of(&Failure::from(&disk_low).status()),
-            late_bodies: Arc::new(Semaphore::new(limits::REFUSED_BODIES_MAX)),
+            shed_responses: refusals,
+            order_shed_responses: order_refusals,
+            orders_shed: AtomicUsize::new(0),
+            disk_low: status_headers(&Failure::from(&disk_low).status()),
+            draining_bodies: Arc::new(Semaphore::new(limits::SHED_BODIES_MAX)),
             calls,
             callbacks,
         };
@@ -109,7 +109,7 @@ impl<S> Gate<S> {
     }
 }
 
-fn headers_of(status: &Status) -> HeaderMap {
+fn status_headers(status: &Status) -> HeaderMap {
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE.0, CONTENT_TYPE.1.parse().expect("a valid header value"));
     status.add_header(&mut headers).expect("our own messages are valid header values");
@@ -117,18 +117,18 @@ fn headers_of(status: &Status) -> HeaderMap {
 }
 
 impl Shared {
-    fn refused(&self, kind: Kind, method: &str) -> HeaderMap {
+    fn shed(&self, kind: CallKind, method: &str) -> HeaderMap {
         if let Some(class) = kind.class() {
             (self.callbacks.shed)(class);
         }
-        if kind == Kind::NewOrder {
-            let turn = self.orders_refused.fetch_add(1, Ordering::Relaxed) % self.order_refusals.len();
-            return self.count_rejection(method, &self.order_refusals[turn]);
+        if kind == CallKind::NewOrder {
+            let turn = self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
+            return self.count_rejection(method, &self.order_shed_responses[turn]);
         }
-        self.count_rejection(method, &self.refusals[kind as usize])
+        self.count_rejection(method, &self.shed_responses[kind as usize])
     }
 
-    fn refused_disk_low(&self, method: &str) -> HeaderMap {
+    fn reject_disk_low(&self, method: &str) -> HeaderMap {
         (self.callbacks.disk_low)();
         self.count_rejection(method, &self.disk_low)
     }
@@ -158,42 +158,42 @@ impl Shared {
     }
 }
 
-impl<S> Gate<S>
+impl<S> LoadShed<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
-    pub(crate) fn call<B>(&self, request: Request<B>) -> Answer
+    pub(crate) fn call<B>(&self, request: Request<B>) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
         let method = request.uri().path().strip_prefix(SERVICE).unwrap_or_default();
-        let kind = Kind::of(method);
-        if kind == Kind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
-            return self.refuse(self.shared.refused_disk_low(method), request.into_body());
+        let kind = CallKind::from_method(method);
+        if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
+            return self.reject(self.shared.reject_disk_low(method), request.into_body());
         }
-        let Some(permit) = self.shared.limiter.enter(kind) else {
-            let headers = self.shared.refused(kind, method);
+        let Some(permit) = self.shared.limiter.try_acquire(kind) else {
+            let headers = self.shared.shed(kind, method);
             // A stream's body does not end before the response, so do not wait for it.
-            return if kind == Kind::Stream { Err(headers) } else { self.refuse(headers, request.into_body()) };
+            return if kind == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) };
         };
         let request = request.map(Body::new);
-        if kind == Kind::Batch {
-            return Ok(self.clone().batch(request, permit).boxed());
+        if kind == CallKind::Batch {
+            return Ok(self.clone().call_batch(request, permit).boxed());
         }
         let mut inner = self.inner.clone();
-        if kind == Kind::Stream {
+        if kind == CallKind::Stream {
             // A stream outlives the start of its response, so the body holds the permit.
-            return Ok(inner.call(request.map(|body| Bounded::of_stream(body, permit).boxed())).boxed());
+            return Ok(inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed())).boxed());
         }
-        let within = deadline::of_body(request.headers());
-        let served = inner.call(request.map(|body| Bounded::of_call(body, limits::CALL_BYTES_MAX, within).boxed()));
+        let within = deadline::body_timeout(request.headers());
+        let served = inner.call(request.map(|body| LimitedBody::unary(body, limits::CALL_BYTES_MAX, within).boxed()));
         let permit = permit.timed(within);
         Ok(async move {
             let Ok(response) = served.await;
             // Only a failure has its status in the headers; a success has it in the trailers.
-            permit.answered(!response.headers().contains_key(Status::GRPC_STATUS));
+            permit.finish(!response.headers().contains_key(Status::GRPC_STATUS));
             Ok(response)
         }
         .boxed())
@@ -201,21 +201,21 @@ where
 
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
     /// declared message length before the bytes have arrived.
-    async fn batch(mut self, request: Request<Body>, mut permit: UnderWay) -> Result<Response<Body>, Infallible> {
+    async fn call_batch(mut self, request: Request<Body>, mut permit: Permit) -> Result<Response<Body>, Infallible> {
         let (head, body) = request.into_parts();
-        let mut body = Bounded::of_call(body, limits::CLIENT_MESSAGE_BYTES_MAX, deadline::of_body(&head.headers));
+        let mut body = LimitedBody::unary(body, limits::CLIENT_MESSAGE_BYTES_MAX, deadline::body_timeout(&head.headers));
         let mut whole = Vec::new();
         while let Some(frame) = body.frame().await {
             let piece = match frame {
                 Ok(frame) => frame.into_data().unwrap_or_default(),
                 Err(status) => return Ok(status.into_http()),
             };
-            if !permit.has_grown_to(whole.len() + piece.len()) {
+            if !permit.try_grow_to(whole.len() + piece.len()) {
                 drop((whole, piece, permit));
-                let refusal = self.refuse(self.shared.refused(Kind::Batch, "SubmitBatch"), body);
+                let refusal = self.reject(self.shared.shed(CallKind::Batch, "SubmitBatch"), body);
                 return match refusal {
                     Ok(behind_the_rest) => behind_the_rest.await,
-                    Err(headers) => Ok(without_body(headers)),
+                    Err(headers) => Ok(headers_only_response(headers)),
                 };
             }
             whole.extend_from_slice(&piece);
@@ -226,20 +226,20 @@ where
     /// Sends a rejection once the whole request has arrived. Responding to a partial request resets
     /// the stream, and a client that keeps sending the rest too late eventually loses its
     /// connection.
-    fn refuse<B>(&self, headers: HeaderMap, mut body: B) -> Answer
+    fn reject<B>(&self, headers: HeaderMap, mut body: B) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        if has_come(&mut body) {
+        if discard_received(&mut body) {
             return Err(headers);
         }
-        let Ok(slot) = self.shared.late_bodies.clone().try_acquire_owned() else { return Err(headers) };
-        let mut rest = Bounded::of_call(Body::new(body), limits::CLIENT_MESSAGE_BYTES_MAX, limits::CALL_BODY_WITHIN);
+        let Ok(slot) = self.shared.draining_bodies.clone().try_acquire_owned() else { return Err(headers) };
+        let mut rest = LimitedBody::unary(Body::new(body), limits::CLIENT_MESSAGE_BYTES_MAX, limits::CALL_BODY_TIMEOUT);
         Ok(async move {
             let _slot = slot;
             while let Some(Ok(_)) = rest.frame().await {}
-            Ok(without_body(headers))
+            Ok(headers_only_response(headers))
         }
         .boxed())
     }
@@ -254,7 +254,7 @@ mod tests {
     use tonic_types::StatusExt;
 
     use super::*;
-    use crate::transport::admission::concurrency_limit::Bounds;
+    use crate::transport::admission::concurrency_limit::CallLimits;
 
     /// Service that never responds.
     #[derive(Clone)]
@@ -278,7 +278,7 @@ mod tests {
         Request::builder().uri(path).body(Body::empty()).unwrap()
     }
 
-    fn call(shedder: &Gate<Silent>, path: &str) -> Answer {
+    fn call(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
         shedder.call(request(path))
     }
 
@@ -288,32 +288,32 @@ mod tests {
     const SUBMIT_BATCH: &str = "/stampede.v1.IssuanceService/SubmitBatch";
 
     /// Limits that no test reaches.
-    const WIDE: Bounds = Bounds { all_max: 999, own_max: 999 };
+    const WIDE: CallLimits = CallLimits { all_max: 999, own_max: 999 };
 
     /// Limits only the calls of one kind.
-    fn only(limited: Kind, own_max: usize) -> impl Fn(Kind) -> Bounds {
-        move |kind| if kind == limited { Bounds { own_max, ..WIDE } } else { WIDE }
+    fn only(limited: CallKind, own_max: usize) -> impl Fn(CallKind) -> CallLimits {
+        move |kind| if kind == limited { CallLimits { own_max, ..WIDE } } else { WIDE }
     }
 
-    fn shedder(bounds: impl Fn(Kind) -> Bounds, shed: Arc<AtomicUsize>) -> Gate<Silent> {
-        let callbacks = Door {
+    fn shedder(bounds: impl Fn(CallKind) -> CallLimits, shed: Arc<AtomicUsize>) -> LoadShed<Silent> {
+        let callbacks = NodeCallbacks {
             refuses_new_orders: Box::new(|| false),
             shed: Box::new(move |_| {
                 shed.fetch_add(1, Ordering::Relaxed);
             }),
             disk_low: Box::new(|| panic!("no disk is low")),
         };
-        Gate::new(Silent, Arc::new(Room::with(bounds)), CallMetrics::new(), callbacks)
+        LoadShed::new(Silent, Arc::new(ConcurrencyLimiter::with_limits(bounds)), CallMetrics::new(), callbacks)
     }
 
     /// Makes a call that is admitted and stays in flight.
-    fn comes_in(shedder: &Gate<Silent>, path: &str) -> Answer {
+    fn admitted(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
         let response = call(shedder, path);
         assert!(response.is_ok(), "{path} should be admitted");
         response
     }
 
-    fn refusal(shedder: &Gate<Silent>, path: &str) -> Status {
+    fn refusal(shedder: &LoadShed<Silent>, path: &str) -> Status {
         let Err(headers) = call(shedder, path) else { panic!("{path} was admitted") };
         Status::from_header_map(&headers).expect("a status")
     }
@@ -322,14 +322,14 @@ mod tests {
     fn low_disk_rejects_new_orders_and_admits_payments() {
         let (is_low, counted) = (Arc::new(AtomicBool::new(true)), Arc::<AtomicUsize>::default());
         let (asked, counts) = (is_low.clone(), counted.clone());
-        let callbacks = Door {
+        let callbacks = NodeCallbacks {
             refuses_new_orders: Box::new(move || asked.load(Ordering::Relaxed)),
             shed: Box::new(|class| panic!("shed as {class:?}")),
             disk_low: Box::new(move || {
                 counts.fetch_add(1, Ordering::Relaxed);
             }),
         };
-        let shedder = Gate::new(Silent, Arc::default(), CallMetrics::new(), callbacks);
+        let shedder = LoadShed::new(Silent, Arc::default(), CallMetrics::new(), callbacks);
         let status = refusal(&shedder, PLACE_ORDER);
         let details = status.get_error_details();
         let info = details.error_info().unwrap();
@@ -337,17 +337,17 @@ mod tests {
         assert_eq!(info.metadata["effect"], "retry");
         assert_eq!(details.retry_info().unwrap().retry_delay, Some(limits::RETRY_DELAY_DISK_LOW));
         assert_eq!(counted.load(Ordering::Relaxed), 1);
-        let _money = comes_in(&shedder, RECORD_PAYMENT);
+        let _money = admitted(&shedder, RECORD_PAYMENT);
 
         is_low.store(false, Ordering::Relaxed);
-        let _admitted_again = comes_in(&shedder, PLACE_ORDER);
+        let _admitted_again = admitted(&shedder, PLACE_ORDER);
     }
 
     #[test]
     fn excess_order_is_shed_immediately_and_payments_are_admitted() {
         let shed = Arc::<AtomicUsize>::default();
-        let shedder = shedder(only(Kind::NewOrder, 2), shed.clone());
-        let mut permit = vec![comes_in(&shedder, PLACE_ORDER), comes_in(&shedder, PLACE_ORDER)];
+        let shedder = shedder(only(CallKind::NewOrder, 2), shed.clone());
+        let mut permit = vec![admitted(&shedder, PLACE_ORDER), admitted(&shedder, PLACE_ORDER)];
         for turn in 0..2 {
             let status = refusal(&shedder, PLACE_ORDER);
             let details = status.get_error_details();
@@ -358,14 +358,14 @@ mod tests {
         assert_eq!(shed.load(Ordering::Relaxed), 2);
         let handled: u64 = shedder.shared.calls.place_order.handled().map(|(_, count)| count).sum();
         assert_eq!(handled, 2);
-        permit.push(comes_in(&shedder, RECORD_PAYMENT));
+        permit.push(admitted(&shedder, RECORD_PAYMENT));
         drop(permit.remove(0));
-        let _one_has_gone = comes_in(&shedder, PLACE_ORDER);
+        let _one_has_gone = admitted(&shedder, PLACE_ORDER);
     }
 
     #[tokio::test]
     async fn rejection_waits_for_the_end_of_the_body() {
-        let shedder = shedder(only(Kind::Batch, 0), Arc::default());
+        let shedder = shedder(only(CallKind::Batch, 0), Arc::default());
         let (send, comes) = tokio::sync::mpsc::unbounded_channel::<Bytes>();
         let comes = tokio_stream::wrappers::UnboundedReceiverStream::new(comes);
         let body = http_body_util::StreamBody::new(comes.map(|bytes| Ok::<_, Status>(hyper::body::Frame::data(bytes))));
@@ -383,25 +383,25 @@ mod tests {
     #[test]
     fn slow_orders_lower_the_limit_for_orders_only() {
         let shedder = shedder(|_| WIDE, Arc::default());
-        let orders = |count| (0..count).map(|_| comes_in(&shedder, PLACE_ORDER)).collect::<Vec<_>>();
+        let orders = |count| (0..count).map(|_| admitted(&shedder, PLACE_ORDER)).collect::<Vec<_>>();
         let given_up = orders(limits::NEW_ORDER_CALLS_MAX);
         // Oversleeping does not affect the result.
-        std::thread::sleep(2 * limits::NEW_ORDER_ANSWER_TARGET);
+        std::thread::sleep(2 * limits::NEW_ORDER_LATENCY_TARGET);
         drop(given_up);
         let _half = orders(limits::NEW_ORDER_CALLS_MAX / 2);
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
-        let _money: Vec<_> = (0..limits::NEW_ORDER_CALLS_MAX).map(|_| comes_in(&shedder, RECORD_PAYMENT)).collect();
+        let _money: Vec<_> = (0..limits::NEW_ORDER_CALLS_MAX).map(|_| admitted(&shedder, RECORD_PAYMENT)).collect();
     }
 
     #[test]
     fn shedding_batches_also_sheds_new_orders() {
-        let shedder = shedder(only(Kind::Batch, 1), Arc::default());
-        let batch = comes_in(&shedder, SUBMIT_BATCH);
+        let shedder = shedder(only(CallKind::Batch, 1), Arc::default());
+        let batch = admitted(&shedder, SUBMIT_BATCH);
         assert_eq!(refusal(&shedder, SUBMIT_BATCH).code(), Code::ResourceExhausted);
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted, "there may be payments in the batch");
-        let _money = comes_in(&shedder, RECORD_PAYMENT);
+        let _money = admitted(&shedder, RECORD_PAYMENT);
         drop(batch);
-        let _order = comes_in(&shedder, PLACE_ORDER);
+        let _order = admitted(&shedder, PLACE_ORDER);
     }
 
     #[test]
@@ -417,34 +417,34 @@ mod tests {
         assert_eq!(Status::from_header_map(rejection.headers()).unwrap().code(), Code::ResourceExhausted);
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
         drop(kept);
-        let _order = comes_in(&shedder, PLACE_ORDER);
+        let _order = admitted(&shedder, PLACE_ORDER);
     }
 
     #[test]
     fn stream_holds_permit_until_body_is_dropped() {
-        let shedder = shedder(only(Kind::Stream, 1), Arc::default());
-        let stream = shedder.shared.limiter.enter(Kind::Stream).expect("the limit is one stream");
+        let shedder = shedder(only(CallKind::Stream, 1), Arc::default());
+        let stream = shedder.shared.limiter.try_acquire(CallKind::Stream).expect("the limit is one stream");
         let never = http_body_util::StreamBody::new(futures_util::stream::pending::<Result<hyper::body::Frame<_>, Status>>());
-        let body = Bounded::of_stream(Body::new(never), stream).boxed();
-        assert!(shedder.shared.limiter.enter(Kind::Stream).is_none());
+        let body = LimitedBody::streaming(Body::new(never), stream).boxed();
+        assert!(shedder.shared.limiter.try_acquire(CallKind::Stream).is_none());
         drop(body);
-        assert!(shedder.shared.limiter.enter(Kind::Stream).is_some());
+        assert!(shedder.shared.limiter.try_acquire(CallKind::Stream).is_some());
     }
 
     #[test]
     fn sheds_new_orders_before_reads_and_payments_last() {
         let all_max = |kind| match kind {
-            Kind::Confirmation | Kind::Notice => 4,
-            Kind::Stamping => 3,
-            Kind::Read => 2,
-            Kind::NewOrder | Kind::Batch | Kind::Stream => 1,
+            CallKind::Confirmation | CallKind::Webhook => 4,
+            CallKind::Stamping => 3,
+            CallKind::Read => 2,
+            CallKind::NewOrder | CallKind::Batch | CallKind::Stream => 1,
         };
-        let shedder = shedder(|kind| Bounds { all_max: all_max(kind), ..WIDE }, Arc::default());
-        let _first = comes_in(&shedder, GET_ORDER);
+        let shedder = shedder(|kind| CallLimits { all_max: all_max(kind), ..WIDE }, Arc::default());
+        let _first = admitted(&shedder, GET_ORDER);
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
-        let _second = comes_in(&shedder, GET_ORDER);
+        let _second = admitted(&shedder, GET_ORDER);
         assert_eq!(refusal(&shedder, GET_ORDER).code(), Code::ResourceExhausted);
-        let _others = [comes_in(&shedder, RECORD_PAYMENT), comes_in(&shedder, RECORD_PAYMENT)];
+        let _others = [admitted(&shedder, RECORD_PAYMENT), admitted(&shedder, RECORD_PAYMENT)];
         assert_eq!(refusal(&shedder, RECORD_PAYMENT).code(), Code::ResourceExhausted);
     }
 }

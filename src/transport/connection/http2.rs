@@ -30,16 +30,16 @@ use tonic::body::Body;
 
 use crate::limits;
 use crate::transport::connection::listener::Connection;
-use crate::transport::connection::send_buffer::Unread;
+use crate::transport::connection::send_buffer::SendBuffer;
 
 /// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
-pub(crate) type Answer = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
+pub(crate) type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
 /// Accepts connections until `stopped`. Then accepts no new calls, and returns once the calls in
 /// flight have been answered.
 pub(crate) async fn serve(
     incoming: impl Stream<Item = Connection>,
-    respond: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static,
+    respond: impl Fn(Request<Incoming>) -> CallResponse + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
     let (in_flight, buffer) = (GracefulShutdown::new(), Arc::default());
@@ -47,7 +47,7 @@ pub(crate) async fn serve(
         // Close the listener before draining, so that new clients are refused immediately.
         let mut incoming = pin!(incoming.take_until(stopped));
         while let Some(connection) = incoming.next().await {
-            tokio::spawn(run(connection, respond.clone(), Unread::new(&buffer), &in_flight));
+            tokio::spawn(run(connection, respond.clone(), SendBuffer::new(&buffer), &in_flight));
         }
     }
     in_flight.shutdown().await;
@@ -57,27 +57,27 @@ pub(crate) async fn serve(
 fn run<A>(
     connection: Connection,
     respond: A,
-    buffer: Arc<Unread>,
+    buffer: Arc<SendBuffer>,
     in_flight: &GracefulShutdown,
 ) -> impl Future<Output = ()> + Send + use<A>
 where
-    A: Fn(Request<Incoming>) -> Answer + Send + 'static,
+    A: Fn(Request<Incoming>) -> CallResponse + Send + 'static,
 {
-    let cycle = Arc::<Pass>::default();
+    let cycle = Arc::<PollCycle>::default();
     let (calls, charged) = (cycle.clone(), buffer.clone());
     let service = service_fn(move |request| match respond(request) {
         Ok(served) => {
-            let charge = charged.call();
-            Either::Left(served.map_ok(|response| response.map(|body| charge.until_read(body))))
+            let charge = charged.charge_call();
+            Either::Left(served.map_ok(|response| response.map(|body| charge.track_response(body))))
         }
         Err(headers) => {
-            calls.is_refused.store(true, Ordering::Relaxed);
-            calls.has_refused.store(true, Ordering::Relaxed);
-            Either::Right(ready(Ok(without_body(headers))))
+            calls.is_rejected.store(true, Ordering::Relaxed);
+            calls.has_rejected.store(true, Ordering::Relaxed);
+            Either::Right(ready(Ok(headers_only_response(headers))))
         }
     });
-    let io = TokioIo::new(Held { connection, cycle: cycle.clone() });
-    let served = Box::pin(in_flight.watch(settings(AtOnce(cycle.clone())).serve_connection(io, service)));
+    let io = TokioIo::new(Corked { connection, cycle: cycle.clone() });
+    let served = Box::pin(in_flight.watch(settings(InlineRejections(cycle.clone())).serve_connection(io, service)));
     async move {
         tokio::select! {
             // Connection errors are not logged: the client sees them.
@@ -87,13 +87,13 @@ where
     }
 }
 
-pub(crate) fn without_body(headers: HeaderMap) -> Response<Body> {
+pub(crate) fn headers_only_response(headers: HeaderMap) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.headers_mut() = headers;
     response
 }
 
-fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
+fn settings(executor: InlineRejections) -> http2::Builder<InlineRejections> {
     let mut http = http2::Builder::new(executor);
     http.timer(TokioTimer::new())
         // No gRPC client reads the date header.
@@ -103,7 +103,7 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
         .max_concurrent_streams(limits::CONNECTION_CALLS_MAX)
         .keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
-        .max_local_error_reset_streams(limits::CONNECTION_BROKEN_CALLS_MAX)
+        .max_local_error_reset_streams(limits::CONNECTION_ERROR_RESETS_MAX)
         .max_pending_accept_reset_streams(limits::CONNECTION_CALLS_MAX as usize);
     http
 }
@@ -111,50 +111,50 @@ fn settings(executor: AtOnce) -> http2::Builder<AtOnce> {
 /// State of one poll of a connection's task, which reads all pending input and then writes all
 /// output.
 #[derive(Default)]
-struct Pass {
+struct PollCycle {
     /// The latest call was rejected and its response has not been sent yet.
-    is_refused: AtomicBool,
+    is_rejected: AtomicBool,
     /// At least one call was rejected inline during this poll.
-    has_refused: AtomicBool,
+    has_rejected: AtomicBool,
     /// Writes are being deferred.
-    holds: AtomicBool,
+    corked: AtomicBool,
     /// At least one write was deferred.
-    has_held: AtomicBool,
+    has_deferred_write: AtomicBool,
 }
 
-impl Pass {
+impl PollCycle {
     /// Polls the connection until it closes, pausing after each poll that rejected a call.
     async fn until_closed<T>(&self, mut connection: impl Future<Output = T> + Unpin) -> T {
         loop {
             let closed = poll_fn(|context| match self.poll(|| connection.poll_unpin(context)) {
-                Poll::Pending if self.has_refused.swap(false, Ordering::Relaxed) => Poll::Ready(None),
+                Poll::Pending if self.has_rejected.swap(false, Ordering::Relaxed) => Poll::Ready(None),
                 polled => polled.map(Some),
             });
             match closed.await {
                 Some(closed) => return closed,
-                None => tokio::time::sleep(limits::REFUSED_CONNECTION_RESTS).await,
+                None => tokio::time::sleep(limits::SHED_CONNECTION_PAUSE).await,
             }
         }
     }
 
     fn poll<T>(&self, mut connection: impl FnMut() -> Poll<T>) -> Poll<T> {
-        self.holds.store(true, Ordering::Relaxed);
+        self.corked.store(true, Ordering::Relaxed);
         let polled = connection();
-        self.holds.store(false, Ordering::Relaxed);
-        let has_held = self.has_held.swap(false, Ordering::Relaxed);
+        self.corked.store(false, Ordering::Relaxed);
+        let has_held = self.has_deferred_write.swap(false, Ordering::Relaxed);
         if polled.is_pending() && has_held { connection() } else { polled }
     }
 }
 
 /// Executor that sends rejections inline and spawns a task for every other call.
 #[derive(Clone)]
-struct AtOnce(Arc<Pass>);
+struct InlineRejections(Arc<PollCycle>);
 
-impl<F: Future<Output = ()> + Send + 'static> Executor<F> for AtOnce {
+impl<F: Future<Output = ()> + Send + 'static> Executor<F> for InlineRejections {
     // hyper passes each call's response future here immediately after calling the service. Its only
     // other use of the executor is for connection upgrades, which this server never accepts.
     fn execute(&self, answered: F) {
-        if self.0.is_refused.swap(false, Ordering::Relaxed) {
+        if self.0.is_rejected.swap(false, Ordering::Relaxed) {
             answered.now_or_never().expect("a response without a body is ready immediately");
         } else {
             tokio::spawn(answered);
@@ -163,32 +163,32 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for AtOnce {
 }
 
 /// Connection that defers writes until the end of a poll.
-struct Held {
+struct Corked {
     connection: Connection,
-    cycle: Arc<Pass>,
+    cycle: Arc<PollCycle>,
 }
 
-impl Held {
+impl Corked {
     /// Returns whether a write must be deferred. No waker is needed, because the connection is
     /// polled again in the same cycle.
-    fn is_held(&self) -> bool {
-        let holds = self.cycle.holds.load(Ordering::Relaxed);
+    fn defers_write(&self) -> bool {
+        let holds = self.cycle.corked.load(Ordering::Relaxed);
         if holds {
-            self.cycle.has_held.store(true, Ordering::Relaxed);
+            self.cycle.has_deferred_write.store(true, Ordering::Relaxed);
         }
         holds
     }
 }
 
-impl AsyncRead for Held {
+impl AsyncRead for Corked {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.connection).poll_read(context, into)
     }
 }
 
-impl AsyncWrite for Held {
+impl AsyncWrite for Corked {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if self.is_held() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write(context, bytes) }
+        if self.defers_write() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write(context, bytes) }
     }
 
     fn poll_write_vectored(
@@ -196,7 +196,7 @@ impl AsyncWrite for Held {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if self.is_held() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write_vectored(context, slices) }
+        if self.defers_write() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write_vectored(context, slices) }
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
     use crate::transport::connection::listener::connections;
 
-    async fn connection_and_its_other_end() -> (Connection, TcpStream) {
+    async fn connection_pair() -> (Connection, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let other_end = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         (Box::pin(connections(listener, 1, || ())).next().await.unwrap(), other_end)
@@ -233,9 +233,9 @@ mod tests {
 
     #[tokio::test]
     async fn corked_write_is_sent_at_end_of_poll() {
-        let (connection, _other_end) = connection_and_its_other_end().await;
-        let cycle = Arc::<Pass>::default();
-        let mut held = Held { connection, cycle: cycle.clone() };
+        let (connection, _other_end) = connection_pair().await;
+        let cycle = Arc::<PollCycle>::default();
+        let mut held = Corked { connection, cycle: cycle.clone() };
         let mut polls = 0;
         let writes = poll_fn(|context| {
             cycle.poll(|| {
@@ -250,19 +250,19 @@ mod tests {
 
     #[tokio::test]
     async fn connection_pauses_after_rejection_and_resumes_without_wake_up() {
-        let (cycle, begun, mut polls) = (Pass::default(), tokio::time::Instant::now(), 0);
+        let (cycle, begun, mut polls) = (PollCycle::default(), tokio::time::Instant::now(), 0);
         let connection = poll_fn(|_| {
             polls += 1;
-            cycle.has_refused.store(true, Ordering::Relaxed);
+            cycle.has_rejected.store(true, Ordering::Relaxed);
             if polls == 1 { Poll::Pending } else { Poll::Ready(begun.elapsed()) }
         });
-        assert!(cycle.until_closed(connection).await >= limits::REFUSED_CONNECTION_RESTS);
+        assert!(cycle.until_closed(connection).await >= limits::SHED_CONNECTION_PAUSE);
     }
 
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
     /// Starts a server. Returns a client, the stop signal and the server's task.
-    async fn port(respond: impl Fn(Request<Incoming>) -> Answer + Clone + Send + 'static) -> Port {
+    async fn port(respond: impl Fn(Request<Incoming>) -> CallResponse + Clone + Send + 'static) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
@@ -305,10 +305,10 @@ mod tests {
         let mut sent = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
         sent.extend((1..201).step_by(2).flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()));
         sent.extend(post(201));
-        let (connection, mut caller) = connection_and_its_other_end().await;
+        let (connection, mut caller) = connection_pair().await;
         caller.write_all(&sent).await.unwrap();
         let in_flight = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), Unread::new(&Arc::default()), &in_flight));
+        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), SendBuffer::new(&Arc::default()), &in_flight));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();

@@ -33,12 +33,12 @@ pub(crate) struct Connection {
 
 struct Preface {
     bytes_missing: usize,
-    late: Pin<Box<Sleep>>,
+    timeout: Pin<Box<Sleep>>,
 }
 
 impl Connection {
     fn new(stream: TcpStream, permit: OwnedSemaphorePermit) -> Self {
-        let preface = Preface { bytes_missing: PREFACE_BYTES, late: Box::pin(sleep(limits::HTTP2_PREFACE_WITHIN)) };
+        let preface = Preface { bytes_missing: PREFACE_BYTES, timeout: Box::pin(sleep(limits::HTTP2_PREFACE_TIMEOUT)) };
         Self { stream, preface: Some(preface), _permit: permit }
     }
 }
@@ -59,7 +59,7 @@ pub(crate) fn connections(
 }
 
 /// Accepts connections without a limit, for a port that only operators or peers can reach.
-pub(crate) fn all_connections(listener: TcpListener) -> impl Stream<Item = io::Result<Connection>> + Send {
+pub(crate) fn unlimited_connections(listener: TcpListener) -> impl Stream<Item = io::Result<Connection>> + Send {
     connections(listener, Semaphore::MAX_PERMITS, || ()).map(Ok)
 }
 
@@ -77,7 +77,7 @@ pub(crate) async fn accept(listener: &TcpListener) -> TcpStream {
             // Out of file descriptors or memory: wait for other connections to close.
             Err(error) => {
                 tracing::warn!(event = "accept_failed", %error, "failed to accept a connection");
-                sleep(limits::ACCEPT_PAUSE).await;
+                sleep(limits::ACCEPT_BACKOFF).await;
             }
         }
     }
@@ -95,7 +95,7 @@ impl AsyncRead for Connection {
         let read = Pin::new(&mut self.stream).poll_read(context, into);
         let Some(preface) = &mut self.preface else { return read };
         if read.is_pending() {
-            return preface.late.as_mut().poll(context).map(|()| Err(ErrorKind::TimedOut.into()));
+            return preface.timeout.as_mut().poll(context).map(|()| Err(ErrorKind::TimedOut.into()));
         }
         preface.bytes_missing = preface.bytes_missing.saturating_sub(into.filled().len() - before);
         if preface.bytes_missing == 0 {

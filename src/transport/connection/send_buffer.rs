@@ -20,17 +20,17 @@ use crate::limits;
 
 /// Buffered bytes of all connections of the port.
 #[derive(Default)]
-pub(crate) struct AllUnread {
+pub(crate) struct SendBufferPool {
     bytes: AtomicUsize,
     /// Number of charges released so far, which serves as a logical clock.
-    ended: AtomicU64,
+    clock: AtomicU64,
     /// Connections that have not been told to close.
-    connections: Mutex<Vec<Weak<Unread>>>,
+    connections: Mutex<Vec<Weak<SendBuffer>>>,
 }
 
 /// Buffered bytes of one connection.
-pub(crate) struct Unread {
-    all: Arc<AllUnread>,
+pub(crate) struct SendBuffer {
+    all: Arc<SendBufferPool>,
     bytes: AtomicUsize,
     /// Logical time at which the connection was opened or last released a charge.
     progressed_at: AtomicU64,
@@ -39,18 +39,18 @@ pub(crate) struct Unread {
 
 /// Bytes that are counted until this value is dropped.
 pub(crate) struct Charge {
-    buffer: Arc<Unread>,
+    buffer: Arc<SendBuffer>,
     bytes: usize,
 }
 
 /// Chunk of a response that is charged until it has been written.
-struct Charged {
+struct ChargedChunk {
     data: Bytes,
     _charge: Charge,
 }
 
-impl AllUnread {
-    fn make_room(&self) {
+impl SendBufferPool {
+    fn evict_stalled(&self) {
         let mut connections = self.connections.lock();
         let open = || connections.iter().enumerate().filter_map(|(at, buffer)| Some((at, buffer.upgrade()?)));
         // Ignore connections that are closing: their memory is about to be freed.
@@ -66,9 +66,9 @@ impl AllUnread {
     }
 }
 
-impl Unread {
-    pub(crate) fn new(all: &Arc<AllUnread>) -> Arc<Self> {
-        let progressed_at = all.ended.load(Relaxed).into();
+impl SendBuffer {
+    pub(crate) fn new(all: &Arc<SendBufferPool>) -> Arc<Self> {
+        let progressed_at = all.clock.load(Relaxed).into();
         let buffer = Arc::new(Self { all: all.clone(), bytes: 0.into(), progressed_at, evicted: Notify::new() });
         let mut connections = all.connections.lock();
         connections.retain(|other| other.strong_count() > 0);
@@ -77,7 +77,7 @@ impl Unread {
     }
 
     /// Charges for a new call.
-    pub(crate) fn call(self: &Arc<Self>) -> Charge {
+    pub(crate) fn charge_call(self: &Arc<Self>) -> Charge {
         self.charge(0)
     }
 
@@ -90,7 +90,7 @@ impl Unread {
         let bytes = bytes.max(limits::CALL_BUFFER_BYTES);
         self.bytes.fetch_add(bytes, Relaxed);
         if self.all.bytes.fetch_add(bytes, Relaxed) + bytes > limits::UNREAD_BYTES_MAX {
-            self.all.make_room();
+            self.all.evict_stalled();
         }
         Charge { buffer: self.clone(), bytes }
     }
@@ -98,29 +98,29 @@ impl Unread {
 
 impl Charge {
     /// Keeps the call charged until its response ends, and charges each chunk until it is written.
-    pub(crate) fn until_read(self, body: Body) -> Body {
+    pub(crate) fn track_response(self, body: Body) -> Body {
         // A headers-only response ends the call only if its empty body is left unwrapped.
         if hyper::body::Body::is_end_stream(&body) {
             return body;
         }
-        Body::new(body.map_frame(move |frame| frame.map_data(|data| self.piece(data))))
+        Body::new(body.map_frame(move |frame| frame.map_data(|data| self.charge_chunk(data))))
     }
 
-    fn piece(&self, data: Bytes) -> Bytes {
-        Bytes::from_owner(Charged { _charge: self.buffer.charge(data.len()), data })
+    fn charge_chunk(&self, data: Bytes) -> Bytes {
+        Bytes::from_owner(ChargedChunk { _charge: self.buffer.charge(data.len()), data })
     }
 }
 
 impl Drop for Charge {
     fn drop(&mut self) {
-        let Unread { all, bytes, progressed_at, .. } = &*self.buffer;
+        let SendBuffer { all, bytes, progressed_at, .. } = &*self.buffer;
         all.bytes.fetch_sub(self.bytes, Relaxed);
         bytes.fetch_sub(self.bytes, Relaxed);
-        progressed_at.store(all.ended.fetch_add(1, Relaxed) + 1, Relaxed);
+        progressed_at.store(all.clock.fetch_add(1, Relaxed) + 1, Relaxed);
     }
 }
 
-impl AsRef<[u8]> for Charged {
+impl AsRef<[u8]> for ChargedChunk {
     fn as_ref(&self) -> &[u8] {
         &self.data
     }
@@ -135,13 +135,13 @@ mod tests {
     #[test]
     fn closes_the_stalled_connection_and_not_the_busy_one() {
         let all = Arc::default();
-        let [idle, busy, stalled] = [(); 3].map(|()| Unread::new(&all));
+        let [idle, busy, stalled] = [(); 3].map(|()| SendBuffer::new(&all));
         let closed = || [&idle, &busy, &stalled].map(|buffer| buffer.evicted().now_or_never().is_some());
         let quarter = limits::UNREAD_BYTES_MAX / 4;
-        let mut held = vec![idle.call(), stalled.charge(quarter), busy.charge(2 * quarter)];
-        drop(busy.call());
+        let mut held = vec![idle.charge_call(), stalled.charge(quarter), busy.charge(2 * quarter)];
+        drop(busy.charge_call());
         assert_eq!(closed(), [false; 3]);
-        held.extend([busy.charge(quarter), busy.call()]);
+        held.extend([busy.charge(quarter), busy.charge_call()]);
         assert_eq!(closed(), [false, false, true], "no other is closed while its memory is being freed");
         drop(held);
         assert_eq!(all.bytes.load(Relaxed), 0);

@@ -4,7 +4,7 @@
 //! own deadline covers the body.
 //!
 //! Excess connections wait in arrival order, and not for long: while the port is full, each
-//! connection gets one response and [`Bounds::kept_for`] to send its request. So a client that only
+//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a client that only
 //! opens connections, sends byte by byte, or never reads its responses cannot lock a gateway out. A
 //! complete notification is always read and answered, however late this node gets to it. There is
 //! no per-address limit, because behind a proxy all gateways share one address.
@@ -33,29 +33,29 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
 use tonic::codegen::Service as _;
 
-use super::NoticeMetrics;
+use super::WebhookMetrics;
 use crate::limits;
 use crate::transport::connection::listener::accept;
 use crate::transport::connection::shutdown::stopped;
 
 /// Connection limit and timeouts.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Bounds {
+pub(super) struct ConnectionLimits {
     pub(super) connections_max: usize,
     /// Time that a new connection has to send its notification even while others are waiting. It is
     /// also the interval of later checks.
-    pub(super) kept_for: Duration,
+    pub(super) grace_period: Duration,
     /// Timeout from opening a connection, or from its last response, to the end of a request head.
-    pub(super) head_within: Duration,
+    pub(super) head_timeout: Duration,
     /// Timeout from the end of a request head to its response. It is also the write timeout.
-    pub(super) answer_within: Duration,
+    pub(super) response_timeout: Duration,
 }
 
-pub(super) const BOUNDS: Bounds = Bounds {
+pub(super) const LIMITS: ConnectionLimits = ConnectionLimits {
     connections_max: limits::WEBHOOK_CONNECTIONS_MAX,
-    kept_for: limits::WEBHOOK_KEPT_FOR,
-    head_within: limits::WEBHOOK_HEAD_WITHIN,
-    answer_within: limits::WEBHOOK_ANSWER_WITHIN,
+    grace_period: limits::WEBHOOK_EVICTION_GRACE,
+    head_timeout: limits::WEBHOOK_HEADER_TIMEOUT,
+    response_timeout: limits::WEBHOOK_RESPONSE_TIMEOUT,
 };
 
 /// Accepts connections until `stop` becomes true, and then answers the notifications in flight. A
@@ -63,14 +63,14 @@ pub(super) const BOUNDS: Bounds = Bounds {
 pub(super) async fn serve(
     listener: TcpListener,
     router: Router,
-    bounds: Bounds,
-    metrics: Arc<NoticeMetrics>,
+    bounds: ConnectionLimits,
+    metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
     let permits = Arc::new(Semaphore::new(bounds.connections_max));
     let mut http = http1::Builder::new();
     // Allow half-close, so that a client still gets its response after reading has stopped.
-    http.timer(TokioTimer::new()).header_read_timeout(bounds.head_within).half_close(true);
+    http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
     let in_flight = GracefulShutdown::new();
     let mut stopped = pin!(stopped(stop));
     loop {
@@ -81,9 +81,9 @@ pub(super) async fn serve(
             next = next => next,
         };
         let (reads, writes) = stream.into_split();
-        let checks = interval_at(Instant::now() + bounds.kept_for, bounds.kept_for);
-        let reads = Reading { reads, checks, permits: permits.clone(), metrics: metrics.clone() };
-        let writes = Writing { writes, taken_within: bounds.answer_within, stuck: None };
+        let checks = interval_at(Instant::now() + bounds.grace_period, bounds.grace_period);
+        let reads = EvictableReader { reads, checks, permits: permits.clone(), metrics: metrics.clone() };
+        let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
         let (router, permits) = (router.clone(), permits.clone());
         let service = service_fn(move |request| answer(router.clone(), request, permits.clone()));
         let connection = in_flight.watch(http.serve_connection(TokioIo::new(join(reads, writes)), service));
@@ -95,7 +95,7 @@ pub(super) async fn serve(
     }
     drop(listener);
     // Every notification is answered within this time. Connections that remain have not sent one.
-    let _ = timeout(bounds.answer_within, in_flight.shutdown()).await;
+    let _ = timeout(bounds.response_timeout, in_flight.shutdown()).await;
 }
 
 /// Handles a request. While the port is full, the response closes the connection.
@@ -112,15 +112,15 @@ fn is_full(permits: &Semaphore) -> bool {
 }
 
 /// Read half that waits for more data only until another connection needs the permit.
-struct Reading {
+struct EvictableReader {
     reads: OwnedReadHalf,
     /// Ticks when it is time to check whether the port is full.
     checks: Interval,
     permits: Arc<Semaphore>,
-    metrics: Arc<NoticeMetrics>,
+    metrics: Arc<WebhookMetrics>,
 }
 
-impl AsyncRead for Reading {
+impl AsyncRead for EvictableReader {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.reads).poll_read(context, into);
         while read.is_pending() && self.checks.poll_tick(context).is_ready() {
@@ -134,15 +134,15 @@ impl AsyncRead for Reading {
 }
 
 /// Write half that times out if the client does not read.
-struct Writing {
+struct TimeoutWriter {
     writes: OwnedWriteHalf,
     taken_within: Duration,
     /// Timeout that runs while the socket buffer is full.
     stuck: Option<Pin<Box<Sleep>>>,
 }
 
-impl Writing {
-    fn in_time<T>(&mut self, context: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+impl TimeoutWriter {
+    fn with_timeout<T>(&mut self, context: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if written.is_ready() {
             self.stuck = None;
             return written;
@@ -153,20 +153,20 @@ impl Writing {
     }
 }
 
-impl AsyncWrite for Writing {
+impl AsyncWrite for TimeoutWriter {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.writes).poll_write(context, bytes);
-        self.in_time(context, written)
+        self.with_timeout(context, written)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.writes).poll_flush(context);
-        self.in_time(context, flushed)
+        self.with_timeout(context, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let shut = Pin::new(&mut self.writes).poll_shutdown(context);
-        self.in_time(context, shut)
+        self.with_timeout(context, shut)
     }
 }
 
@@ -184,8 +184,8 @@ mod tests {
     const SHORT: Duration = Duration::from_millis(50);
 
     /// Limits whose timeouts never fire.
-    fn bounds(connections_max: usize) -> Bounds {
-        Bounds { connections_max, kept_for: LONG, head_within: LONG, answer_within: LONG }
+    fn bounds(connections_max: usize) -> ConnectionLimits {
+        ConnectionLimits { connections_max, grace_period: LONG, head_timeout: LONG, response_timeout: LONG }
     }
 
     struct Port {
@@ -198,7 +198,7 @@ mod tests {
         go_on: Arc<Notify>,
     }
 
-    async fn port(bounds: Bounds) -> Port {
+    async fn port(bounds: ConnectionLimits) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let (stop, stopped) = watch::channel(false);
@@ -242,7 +242,7 @@ mod tests {
     #[tokio::test]
     async fn client_that_never_reads_does_not_block_others() {
         // With the last permit, the connection would be closed after its first response.
-        let port = port(Bounds { answer_within: SHORT, ..bounds(2) }).await;
+        let port = port(ConnectionLimits { response_timeout: SHORT, ..bounds(2) }).await;
         let mut deaf = connection(&port, "");
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);
         while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("the server closes the connection").is_ok() {}
@@ -251,14 +251,14 @@ mod tests {
 
     #[tokio::test]
     async fn incomplete_head_times_out() {
-        let port = port(Bounds { head_within: SHORT, ..bounds(10) }).await;
+        let port = port(ConnectionLimits { head_timeout: SHORT, ..bounds(10) }).await;
         assert!(!answer(connection(&port, "GET / HTTP/1.1\r\nho")).await.contains("200 OK"));
         assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
     #[tokio::test]
     async fn waiting_connection_is_served_after_in_flight_response() {
-        let port = port(Bounds { kept_for: SHORT, ..bounds(1) }).await;
+        let port = port(ConnectionLimits { grace_period: SHORT, ..bounds(1) }).await;
         // A keep-alive request, so the connection would normally stay open.
         let mut first = connection(&port, "GET /slow HTTP/1.1\r\nhost: node\r\n\r\n");
         timeout(LONG, port.begun.notified()).await.unwrap();
@@ -284,7 +284,7 @@ mod tests {
 
     #[tokio::test]
     async fn idle_connections_do_not_block_others() {
-        let port = port(Bounds { kept_for: SHORT, ..bounds(2) }).await;
+        let port = port(ConnectionLimits { grace_period: SHORT, ..bounds(2) }).await;
         let mut silent = connection(&port, "");
         let _half = connection(&port, "GET / HT");
         for _ in 0..3 {
@@ -295,7 +295,7 @@ mod tests {
 
     #[tokio::test]
     async fn shutdown_drains_requests_and_times_out_incomplete_heads() {
-        let port = port(Bounds { answer_within: SHORT * 10, ..bounds(10) }).await;
+        let port = port(ConnectionLimits { response_timeout: SHORT * 10, ..bounds(10) }).await;
         let in_flight = connection(&port, &request("/slow"));
         let _half = connection(&port, "GET / HT");
         // This connection was opened last, so its response shows that both others were accepted.

@@ -26,7 +26,7 @@ impl<'a> Field<'a> {
         Self { name, text: text.map_or("", String::as_str) }
     }
 
-    fn given(self) -> Result<Self, Rejected> {
+    fn required(self) -> Result<Self, Rejected> {
         if self.text.is_empty() { Err(malformed(self.name, "is missing")) } else { Ok(self) }
     }
 }
@@ -84,7 +84,7 @@ fn short_digest(kind: &str, digest: &[u8]) -> PaymentId {
 /// Parses one of our own order ids: a UUID, optionally followed by a dash and one or two digits,
 /// which a portal appends for a second charge on the same order. More digits are not allowed,
 /// because a signature over concatenated fields could have taken them from the next field.
-pub(super) fn our_order(id: &str) -> Option<OrderId> {
+pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
     const UUID_CHARS: usize = 36;
     const SUFFIX_DIGITS_MAX: usize = 2;
     let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
@@ -102,8 +102,8 @@ pub(super) fn our_order(id: &str) -> Option<OrderId> {
 /// # Errors
 /// The id is missing.
 pub(super) fn order_of(source: Source, foreign: &ForeignIds, id: Field<'_>) -> Result<OrderId, Rejected> {
-    let id = id.given()?;
-    Ok(our_order(id.text).unwrap_or_else(|| foreign.order(source, id.text)))
+    let id = id.required()?;
+    Ok(parse_own_order(id.text).unwrap_or_else(|| foreign.order(source, id.text)))
 }
 
 /// Names a payment by the merchant's id for the charge, which is unique within `method`.
@@ -111,13 +111,13 @@ pub(super) fn order_of(source: Source, foreign: &ForeignIds, id: Field<'_>) -> R
 /// # Errors
 /// The id is missing.
 pub(super) fn charge_of(source: Source, foreign: &ForeignIds, method: &str, id: Field<'_>) -> Result<PaymentName, Rejected> {
-    let id = id.given()?;
+    let id = id.required()?;
     let charge = if method.is_empty() { id.text.to_owned() } else { format!("{method}-{}", id.text) };
-    let payment_id = match our_order(id.text) {
+    let payment_id = match parse_own_order(id.text) {
         Some(_) => verbatim_or_digest(&charge),
         None => foreign.payment(source, &charge),
     };
-    Ok(named(source, payment_id))
+    Ok(payment_name(source, payment_id))
 }
 
 /// Names a payment by the gateway's own id. Some gateways build that from the merchant's id, so an
@@ -131,13 +131,14 @@ pub(super) fn payment_of(
     id: Field<'_>,
     order_id: Field<'_>,
 ) -> Result<PaymentName, Rejected> {
-    let id = id.given()?;
-    let is_made_of_foreign = !order_id.text.is_empty() && our_order(order_id.text).is_none() && id.text.contains(order_id.text);
+    let id = id.required()?;
+    let is_made_of_foreign =
+        !order_id.text.is_empty() && parse_own_order(order_id.text).is_none() && id.text.contains(order_id.text);
     let payment_id = if is_made_of_foreign { foreign.payment(source, id.text) } else { verbatim_or_digest(id.text) };
-    Ok(named(source, payment_id))
+    Ok(payment_name(source, payment_id))
 }
 
-fn named(source: Source, payment_id: PaymentId) -> PaymentName {
+fn payment_name(source: Source, payment_id: PaymentId) -> PaymentName {
     PaymentName { gateway: Gateway::new(source.name()).expect("gateway names are valid"), payment_id }
 }
 
@@ -149,7 +150,7 @@ fn verbatim_or_digest(id: &str) -> PaymentId {
 /// # Errors
 /// The amount is missing or out of range for a payment.
 pub(super) fn record_payment(payment: PaymentName, order: OrderId, amount: Field<'_>) -> Result<Command, Rejected> {
-    let amount_idr = whole_rupiah(amount.given()?)?;
+    let amount_idr = whole_rupiah(amount.required()?)?;
     let amount = Rupiah::payment(amount_idr).map_err(|limit| malformed(amount.name, limit))?;
     Ok(Command::RecordPayment { payment, order, amount })
 }
@@ -184,7 +185,7 @@ pub(super) fn read_json<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Str
 }
 
 /// Deserialises a JSON number or string as text.
-pub(super) fn text_of_number<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+pub(super) fn number_as_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     match Option::<serde_json::Value>::deserialize(deserializer)? {
         None => Ok(None),
         Some(serde_json::Value::Number(number)) => Ok(Some(number.to_string())),

@@ -4,7 +4,7 @@
 //! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
 //! with 2xx. Gateways resend a notification until they see a 2xx, and give up on a silent server.
 //! So anything that prevents recording the payment yields a 503 within
-//! [`limits::WEBHOOK_ANSWER_WITHIN`], and a duplicate yields a 200 without a second effect.
+//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], and a duplicate yields a 200 without a second effect.
 //!
 //! | status | `outcome` | meaning |
 //! |---|---|---|
@@ -44,147 +44,167 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::midtrans::{Charge, Now};
-use super::midtrans_status::MidtransStatus;
-use super::response::Answer;
+use super::midtrans::{Charge, ChargeStatus};
+use super::midtrans_status::StatusClient;
+use super::response::WebhookResponse;
 use super::{
-    About, ForeignIds, Gateways, Notice, NoticeMetrics, OTHER_GATEWAY, Outcome, Rejected, Secrets, Source, Told, connections,
-    midtrans, xendit,
+    ForeignIds, Gateways, Notification, NotificationIds, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secrets, Source,
+    WebhookMetrics, connections, midtrans, xendit,
 };
 use crate::consensus::Consistency;
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::domain::{self, Command, LedgerView};
 use crate::limits;
 use crate::planted::Bug;
-use crate::transport::admission::concurrency_limit::Kind;
+use crate::transport::admission::concurrency_limit::CallKind;
 use crate::transport::errors::{Effect, Failure, Reason};
-use crate::transport::handler::Edge;
+use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire;
 
-struct Port<N> {
-    handler: Edge<N>,
+struct WebhookServer<N> {
+    handler: Handler<N>,
     secrets: Secrets,
-    midtrans_status: Option<MidtransStatus>,
+    midtrans_status: Option<StatusClient>,
     foreign: ForeignIds,
-    metrics: Arc<NoticeMetrics>,
+    metrics: Arc<WebhookMetrics>,
 }
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
 pub async fn serve_webhooks<N: LedgerNode>(
     listener: TcpListener,
-    handler: Edge<N>,
+    handler: Handler<N>,
     gateways: Gateways,
-    metrics: Arc<NoticeMetrics>,
+    metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
     let foreign = ForeignIds::of(handler.key());
     let counted = Arc::clone(&metrics);
     let Gateways { secrets, midtrans_status } = gateways;
-    let midtrans_status = midtrans_status.map(MidtransStatus::new);
+    let midtrans_status = midtrans_status.map(StatusClient::new);
     let router = Router::new()
-        .route("/v1/webhooks/midtrans", post(midtrans_notice::<N>))
-        .route("/v1/webhooks/xendit", post(xendit_notice::<N>))
-        .fallback(notice_elsewhere::<N>)
-        .with_state(Arc::new(Port { handler, secrets, midtrans_status, foreign, metrics }));
-    connections::serve(listener, router, connections::BOUNDS, counted, stop).await;
+        .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
+        .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
+        .fallback(unknown_path::<N>)
+        .with_state(Arc::new(WebhookServer { handler, secrets, midtrans_status, foreign, metrics }));
+    connections::serve(listener, router, connections::LIMITS, counted, stop).await;
 }
 
-async fn midtrans_notice<N: LedgerNode>(State(port): State<Arc<Port<N>>>, body: Body) -> Response {
+async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
     if port.secrets.midtrans.is_empty() {
         return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file");
     }
     let read = |body: &Bytes| midtrans::read(body, &port.secrets.midtrans, &port.foreign);
-    port.answer(Source::Midtrans, body, read).await
+    port.handle(Source::Midtrans, body, read).await
 }
 
-async fn xendit_notice<N: LedgerNode>(State(port): State<Arc<Port<N>>>, headers: HeaderMap, body: Body) -> Response {
+async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, headers: HeaderMap, body: Body) -> Response {
     if port.secrets.xendit.is_empty() {
         return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file");
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
     let read = |body: &Bytes| xendit::read(token, body, &port.secrets.xendit, &port.foreign);
-    port.answer(Source::Xendit, body, read).await
+    port.handle(Source::Xendit, body, read).await
 }
 
 /// Handles an unknown path: an unsupported gateway, or a mistyped webhook URL.
-async fn notice_elsewhere<N: LedgerNode>(State(port): State<Arc<Port<N>>>, method: Method) -> Response {
+async fn unknown_path<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, method: Method) -> Response {
     if method != Method::POST {
         return StatusCode::NOT_FOUND.into_response();
     }
     port.metrics.elsewhere.add(1);
     let paths = "notifications are accepted at /v1/webhooks/midtrans and /v1/webhooks/xendit";
-    let response = Answer::new(Outcome::NotConfigured, Some(paths.to_owned()));
+    let response = WebhookResponse::new(Outcome::NotConfigured, Some(paths.to_owned()));
     response.log(OTHER_GATEWAY);
-    response.response()
+    response.into_http()
 }
 
-impl<N: LedgerNode> Port<N> {
-    async fn answer(&self, source: Source, body: Body, read: impl Fn(&Bytes) -> Result<Notice, Rejected>) -> Response {
-        let deadline = Instant::now() + limits::WEBHOOK_ANSWER_WITHIN;
-        let response = match take_in(body, deadline, read).await {
-            Ok(Notice { about, told, charge }) => self.act_on(told, &about, charge.as_ref(), deadline).await.about(about),
+impl<N: LedgerNode> WebhookServer<N> {
+    async fn handle(&self, source: Source, body: Body, read: impl Fn(&Bytes) -> Result<Notification, Rejected>) -> Response {
+        let deadline = Instant::now() + limits::WEBHOOK_RESPONSE_TIMEOUT;
+        let response = match receive(body, deadline, read).await {
+            Ok(Notification { about, told, charge }) => {
+                self.process(told, &about, charge.as_ref(), deadline).await.about(about)
+            }
             Err(response) => response,
         };
-        self.tell(source, response)
+        self.respond(source, response)
     }
 
     /// Sheds a notification. While notifications are shed, the handler admits no new orders.
-    fn shed(&self) -> Answer {
+    fn shed(&self) -> WebhookResponse {
         self.metrics.turned_away.add(1);
-        self.handler.node().shed(Class::Confirmation);
-        Answer::of_failure(Outcome::Unavailable, Failure::new(Reason::Overloaded, self.handler.limiter().refusal(Kind::Notice)))
+        self.handler.node().shed(PriorityClass::Confirmation);
+        WebhookResponse::from_failure(
+            Outcome::Unavailable,
+            Failure::new(Reason::Overloaded, self.handler.limiter().shed_message(CallKind::Webhook)),
+        )
     }
 
     fn not_configured(&self, source: Source, key: &str) -> Response {
         let why = format!("this node does not accept notifications from this gateway: {key} is not set");
-        self.tell(source, Answer::new(Outcome::NotConfigured, Some(why)))
+        self.respond(source, WebhookResponse::new(Outcome::NotConfigured, Some(why)))
     }
 
-    fn tell(&self, source: Source, response: Answer) -> Response {
+    fn respond(&self, source: Source, response: WebhookResponse) -> Response {
         self.metrics.of(source, response.outcome).add(1);
         response.log(source.name());
-        response.response()
+        response.into_http()
     }
 
-    async fn act_on(&self, told: Told, about: &About, charge: Option<&Charge>, deadline: Instant) -> Answer {
+    async fn process(
+        &self,
+        told: ReportedStatus,
+        about: &NotificationIds,
+        charge: Option<&Charge>,
+        deadline: Instant,
+    ) -> WebhookResponse {
         // With the wrong key, this node would derive a different id and record the payment twice.
         if about.order.is_some_and(ForeignIds::may_include)
             && let Err(failure) = self.handler.check_own_key(None, deadline.into_std()).await
         {
-            return Answer::of_failure(Outcome::Unavailable, failure);
+            return WebhookResponse::from_failure(Outcome::Unavailable, failure);
         }
         match told {
-            Told::Paid(command) => match self.confirm(about, charge, deadline).await {
+            ReportedStatus::Paid(command) => match self.confirm(about, charge, deadline).await {
                 Ok(()) => self.record(command, deadline).await,
                 Err(response) => response,
             },
-            Told::NotYet => Answer::new(Outcome::Ignored, None),
-            Told::Ended(words) => self.end(words, about, deadline).await,
-            Told::Reversed(words) => reversed(&words),
-            Told::Unknown(words) => Answer::new(Outcome::Unknown, Some(format!("{words} is not recognised"))),
+            ReportedStatus::NotYet => WebhookResponse::new(Outcome::Ignored, None),
+            ReportedStatus::Ended(words) => self.handle_ended(words, about, deadline).await,
+            ReportedStatus::Reversed(words) => reversed(&words),
+            ReportedStatus::Unknown(words) => {
+                WebhookResponse::new(Outcome::Unknown, Some(format!("{words} is not recognised")))
+            }
         }
     }
 
     /// Asks the gateway whether the charge is still paid, if that is configured. A payment that is
     /// already in the ledger needs no confirmation, because it is only replayed.
-    async fn confirm(&self, about: &About, charge: Option<&Charge>, deadline: Instant) -> Result<(), Answer> {
+    async fn confirm(
+        &self,
+        about: &NotificationIds,
+        charge: Option<&Charge>,
+        deadline: Instant,
+    ) -> Result<(), WebhookResponse> {
         let (Some(status), Some(charge)) = (&self.midtrans_status, charge) else { return Ok(()) };
-        let (outcome, why) = match status.ask(charge, &self.secrets.midtrans, deadline).await {
-            Ok(Now::Paid) => return Ok(()),
-            Ok(Now::TakenBack(words)) => return Err(reversed(&format!("notified as paid, but now {words}"))),
-            Ok(Now::NotPaid(words)) => (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}")),
-            Ok(Now::NotThere) => (Outcome::Unknown, "notified as paid, but GET Status finds no such charge".to_owned()),
+        let (outcome, why) = match status.query(charge, &self.secrets.midtrans, deadline).await {
+            Ok(ChargeStatus::Paid) => return Ok(()),
+            Ok(ChargeStatus::Reversed(words)) => return Err(reversed(&format!("notified as paid, but now {words}"))),
+            Ok(ChargeStatus::NotPaid(words)) => (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}")),
+            Ok(ChargeStatus::NotFound) => {
+                (Outcome::Unknown, "notified as paid, but GET Status finds no such charge".to_owned())
+            }
             Err(why) => (Outcome::Unavailable, why),
         };
         match self.is_recorded(about, deadline).await {
             Ok(true) => Ok(()),
-            Ok(false) => Err(Answer::new(outcome, Some(why))),
-            Err(_) => Err(Answer::new(Outcome::Unavailable, Some(why))),
+            Ok(false) => Err(WebhookResponse::new(outcome, Some(why))),
+            Err(_) => Err(WebhookResponse::new(Outcome::Unavailable, Some(why))),
         }
     }
 
-    async fn is_recorded(&self, about: &About, deadline: Instant) -> Result<bool, Failure> {
+    async fn is_recorded(&self, about: &NotificationIds, deadline: Instant) -> Result<bool, Failure> {
         let Some(payment) = about.payment.clone() else { return Ok(false) };
         let within = deadline.saturating_duration_since(Instant::now());
         let (_, found) = self.handler.read(Consistency::Linearizable, within, move |view| view.payment(&payment)).await?;
@@ -193,64 +213,68 @@ impl<N: LedgerNode> Port<N> {
 
     /// Handles a charge that has ended. It is ignored if it was never paid, and is a reversal if
     /// the ledger has it.
-    async fn end(&self, words: String, about: &About, deadline: Instant) -> Answer {
+    async fn handle_ended(&self, words: String, about: &NotificationIds, deadline: Instant) -> WebhookResponse {
         if about.payment.is_none() {
-            return Answer::new(Outcome::Unknown, Some(format!("{words} does not identify a payment")));
+            return WebhookResponse::new(Outcome::Unknown, Some(format!("{words} does not identify a payment")));
         }
         match self.is_recorded(about, deadline).await {
-            Ok(false) => Answer::new(Outcome::Ignored, None),
+            Ok(false) => WebhookResponse::new(Outcome::Ignored, None),
             Ok(true) => reversed(&words),
-            Err(failure) => Answer::of_failure(Outcome::Unavailable, failure),
+            Err(failure) => WebhookResponse::from_failure(Outcome::Unavailable, failure),
         }
     }
 
-    async fn record(&self, command: Command, deadline: Instant) -> Answer {
-        let Some(_permit) = self.handler.limiter().enter(Kind::Notice) else { return self.shed() };
+    async fn record(&self, command: Command, deadline: Instant) -> WebhookResponse {
+        let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else { return self.shed() };
         let within = deadline.saturating_duration_since(Instant::now());
         let committed = self.commit(command, within);
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
             // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
             let unawaited = timeout_at(Instant::now(), committed).await;
-            return unawaited.unwrap_or_else(|_| Answer::new(Outcome::Recorded, None));
+            return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
         }
         committed.await
     }
 
-    async fn commit(&self, command: Command, within: Duration) -> Answer {
+    async fn commit(&self, command: Command, within: Duration) -> WebhookResponse {
         let (reply, term) = match self.handler.submit(vec![command], within).await {
             Ok(submitted) => (submitted.replies.into_iter().next(), submitted.term),
-            Err(failure) => return Answer::of_failure(Outcome::Unavailable, failure),
+            Err(failure) => return WebhookResponse::from_failure(Outcome::Unavailable, failure),
         };
-        let Some(reply) = reply else { return misfit() };
+        let Some(reply) = reply else { return unexpected_reply() };
         match &reply.outcome {
-            domain::Outcome::PaymentRecorded(payment) => Answer::of_payment(payment, &reply, term),
+            domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, &reply, term),
             domain::Outcome::Refused(refusal) => {
                 let failure = Failure::refused(*refusal, Some(wire::receipt(reply.place, reply.replayed, term)));
                 debug_assert!(failure.reason == Reason::PaymentIdReused && failure.reason.effect() == Effect::None);
-                Answer::of_failure(Outcome::Conflict, failure)
+                WebhookResponse::from_failure(Outcome::Conflict, failure)
             }
-            _ => misfit(),
+            _ => unexpected_reply(),
         }
     }
 }
 
 /// Reads a body from any sender, and authenticates and parses it with `read`.
-async fn take_in(body: Body, deadline: Instant, read: impl Fn(&Bytes) -> Result<Notice, Rejected>) -> Result<Notice, Answer> {
+async fn receive(
+    body: Body,
+    deadline: Instant,
+    read: impl Fn(&Bytes) -> Result<Notification, Rejected>,
+) -> Result<Notification, WebhookResponse> {
     let body = match timeout_at(deadline, to_bytes(body, limits::WEBHOOK_BODY_BYTES_MAX)).await {
         Ok(Ok(body)) => body,
         Ok(Err(error)) if is_too_long(&error) => {
             let limit = limits::WEBHOOK_BODY_BYTES_MAX;
-            return Err(Answer::new(Outcome::Oversized, Some(format!("body must have at most {limit} bytes"))));
+            return Err(WebhookResponse::new(Outcome::Oversized, Some(format!("body must have at most {limit} bytes"))));
         }
-        Ok(Err(error)) if !is_too_slow(&error) => {
-            return Err(Answer::new(Outcome::Malformed, Some(format!("body ended early: {error}"))));
+        Ok(Err(error)) if !is_timeout(&error) => {
+            return Err(WebhookResponse::new(Outcome::Malformed, Some(format!("body ended early: {error}"))));
         }
-        _ => return Err(Answer::new(Outcome::Unavailable, Some("body was not received in time".to_owned()))),
+        _ => return Err(WebhookResponse::new(Outcome::Unavailable, Some("body was not received in time".to_owned()))),
     };
     read(&body).map_err(|why| match why {
-        Rejected::Forged(why) => Answer::new(Outcome::Forged, Some(why.to_owned())),
-        Rejected::Malformed(failure) => Answer::new(Outcome::Malformed, Some(failure.message)),
-        Rejected::Unusable(failure, about) => Answer::new(Outcome::Unusable, Some(failure.message)).about(*about),
+        Rejected::Forged(why) => WebhookResponse::new(Outcome::Forged, Some(why.to_owned())),
+        Rejected::Malformed(failure) => WebhookResponse::new(Outcome::Malformed, Some(failure.message)),
+        Rejected::Unusable(failure, about) => WebhookResponse::new(Outcome::Unusable, Some(failure.message)).about(*about),
     })
 }
 
@@ -259,17 +283,17 @@ fn is_too_long(error: &axum::Error) -> bool {
 }
 
 /// Returns whether [`connections`] stopped waiting for the body.
-fn is_too_slow(error: &axum::Error) -> bool {
+fn is_timeout(error: &axum::Error) -> bool {
     let causes = std::iter::successors(std::error::Error::source(error), |error| error.source());
     causes.filter_map(|error| error.downcast_ref::<io::Error>()).any(|error| error.kind() == io::ErrorKind::TimedOut)
 }
 
-fn reversed(words: &str) -> Answer {
-    Answer::new(Outcome::Reversed, Some(format!("{words}: reconcile with the gateway's records")))
+fn reversed(words: &str) -> WebhookResponse {
+    WebhookResponse::new(Outcome::Reversed, Some(format!("{words}: reconcile with the gateway's records")))
 }
 
-fn misfit() -> Answer {
-    Answer::new(Outcome::Unavailable, Some("the ledger's reply does not match the command".to_owned()))
+fn unexpected_reply() -> WebhookResponse {
+    WebhookResponse::new(Outcome::Unavailable, Some("the ledger's reply does not match the command".to_owned()))
 }
 
 #[cfg(test)]
@@ -289,12 +313,12 @@ mod tests {
 
     /// Node that accepts every command and returns no replies.
     #[derive(Clone, Default)]
-    struct Taker {
+    struct AcceptingNode {
         /// The time that each submission was allowed.
         timeouts: Arc<parking_lot::Mutex<Vec<Duration>>>,
     }
 
-    impl LedgerNode for Taker {
+    impl LedgerNode for AcceptingNode {
         type View = <ClusterNode as LedgerNode>::View;
 
         async fn submit(&self, _: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
@@ -327,7 +351,7 @@ mod tests {
     }
 
     /// Returns whether an order is shed as a unary call, in a batch, and on a stream.
-    async fn orders_shed(handler: &Edge<Taker>) -> [bool; 3] {
+    async fn orders_shed(handler: &Handler<AcceptingNode>) -> [bool; 3] {
         let (account_id, series_code) = ("portal-1".to_owned(), "AAA".to_owned());
         let order = v1::PlaceOrderRequest { order_id: ORDER.to_owned(), account_id, series_code, quantity: 1 };
         let command = v1::Command { command: Some(v1::command::Command::PlaceOrder(order.clone())) };
@@ -342,10 +366,10 @@ mod tests {
     }
 
     /// Serves webhooks until the sender is dropped.
-    async fn serve(node: Taker, metrics: Arc<NoticeMetrics>) -> (String, Edge<Taker>, watch::Sender<bool>) {
+    async fn serve(node: AcceptingNode, metrics: Arc<WebhookMetrics>) -> (String, Handler<AcceptingNode>, watch::Sender<bool>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let handler = Edge::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
+        let handler = Handler::start(node, SerialKey::from_bytes([7; 32]), Arc::new(|_| ())).unwrap();
         let gateways =
             Gateways { secrets: Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] }, midtrans_status: None };
         let (port, stop) = watch::channel(false);
@@ -355,19 +379,19 @@ mod tests {
 
     #[tokio::test]
     async fn submit_timeout_is_within_the_webhook_deadline() {
-        let node = Taker::default();
+        let node = AcceptingNode::default();
         let (address, _handler, _port) = serve(node.clone(), Arc::default()).await;
         answer(&address, &notice()).await;
         let timeouts = node.timeouts.lock();
-        assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_ANSWER_WITHIN), "{timeouts:?}");
+        assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_RESPONSE_TIMEOUT), "{timeouts:?}");
     }
 
     #[tokio::test]
     async fn shedding_notifications_also_sheds_new_orders() {
-        let metrics = Arc::<NoticeMetrics>::default();
-        let (address, handler, _port) = serve(Taker::default(), metrics.clone()).await;
-        let mut permits: Vec<_> = std::iter::from_fn(|| handler.limiter().enter(Kind::Notice)).collect();
-        assert_eq!(permits.len(), limits::WEBHOOK_NOTICES_MAX);
+        let metrics = Arc::<WebhookMetrics>::default();
+        let (address, handler, _port) = serve(AcceptingNode::default(), metrics.clone()).await;
+        let mut permits: Vec<_> = std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
+        assert_eq!(permits.len(), limits::WEBHOOKS_IN_FLIGHT_MAX);
 
         let told = answer(&address, &notice()).await;
         assert!(told.starts_with("HTTP/1.1 503 ") && told.contains("retry-after: 1"), "{told}");
@@ -387,10 +411,14 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let take = |body: Body| async {
-            let taken = take_in(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
-            taken.expect_err("the body is incomplete").response()
+            let taken = receive(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
+            taken.expect_err("the body is incomplete").into_http()
         };
-        let bounds = connections::Bounds { connections_max: 1, kept_for: Duration::from_millis(50), ..connections::BOUNDS };
+        let bounds = connections::ConnectionLimits {
+            connections_max: 1,
+            grace_period: Duration::from_millis(50),
+            ..connections::LIMITS
+        };
         let (_port, stop) = watch::channel(false);
         tokio::spawn(connections::serve(listener, Router::new().fallback(take), bounds, Arc::default(), stop));
         let told = answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;

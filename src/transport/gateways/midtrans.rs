@@ -31,7 +31,7 @@ use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
 use super::fields::{Field, charge_of, check_currency, order_of, parse, read_json, record_payment};
-use super::{About, ForeignIds, Notice, Rejected, Secret, Source, Told, is_equal};
+use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq};
 
 /// An `order_id` is unique across all payment methods.
 const EVERY_METHOD: &str = "";
@@ -41,7 +41,7 @@ const TEST_PREFIX: &str = "payment_notif_test_";
 
 /// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
 #[derive(Deserialize)]
-struct Signed {
+struct SignedFields {
     #[serde(default)]
     order_id: String,
     #[serde(default)]
@@ -71,34 +71,34 @@ impl Status {
 ///
 /// # Errors
 /// See [`Rejected`].
-pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result<Notice, Rejected> {
-    let signed: Signed = parse(body)?;
+pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result<Notification, Rejected> {
+    let signed: SignedFields = parse(body)?;
     if !server_keys.iter().fold(false, |proved, key| proved | is_signed_with(&signed, key)) {
         return Err(Rejected::Forged("signature_key does not match any server key of this merchant"));
     }
     let order_id = Field { name: "order_id", text: &signed.order_id };
-    let mut about = About {
+    let mut about = NotificationIds {
         payment: charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id).ok(),
         order: order_of(Source::Midtrans, foreign, order_id).ok(),
         transaction: None,
     };
-    let status: Status = parse(body).map_err(|why| why.of_proved(about.clone()))?;
+    let status: Status = parse(body).map_err(|why| why.authenticated(about.clone()))?;
     about.transaction = status.transaction().and_then(|id| Uuid::try_parse(id).ok());
-    let told = match meaning(&signed.status_code, &status) {
-        _ if signed.order_id.starts_with(TEST_PREFIX) => Told::NotYet,
+    let told = match interpret(&signed.status_code, &status) {
+        _ if signed.order_id.starts_with(TEST_PREFIX) => ReportedStatus::NotYet,
         Meaning::Paid => {
             let command = check_currency(status.currency.as_deref()).and_then(|()| {
                 let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
                 let order = order_of(Source::Midtrans, foreign, order_id)?;
                 record_payment(payment, order, Field { name: "gross_amount", text: &signed.gross_amount })
             });
-            Told::Paid(command.map_err(|why| why.of_proved(about.clone()))?)
+            ReportedStatus::Paid(command.map_err(|why| why.authenticated(about.clone()))?)
         }
         Meaning::Other(told) => told,
     };
     let transaction_id = status.transaction().map(str::to_owned);
     let charge = Charge { order_id: signed.order_id, gross_amount: signed.gross_amount, transaction_id };
-    Ok(Notice { about, told, charge: Some(charge) })
+    Ok(Notification { about, told, charge: Some(charge) })
 }
 
 /// Identifies a charge at Midtrans. It holds the raw merchant id, so it is never displayed.
@@ -112,7 +112,7 @@ pub struct Charge {
 
 impl Charge {
     /// For some methods (DANA), GET Status returns a different `order_id` from the notification.
-    fn is(&self, current: &Current) -> bool {
+    fn matches(&self, current: &StatusResponse) -> bool {
         let transaction = current.status.transaction();
         self.order_id == current.order_id || (transaction.is_some() && transaction == self.transaction_id.as_deref())
     }
@@ -126,18 +126,18 @@ impl fmt::Debug for Charge {
 
 /// Current status of a charge, which may differ from what a notification reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Now {
+pub(super) enum ChargeStatus {
     Paid,
     /// The whole amount was reversed.
-    TakenBack(String),
+    Reversed(String),
     /// Not paid, or not with this amount. The text is Midtrans' status.
     NotPaid(String),
     /// The merchant that owns the key has no such charge.
-    NotThere,
+    NotFound,
 }
 
 #[derive(Deserialize)]
-struct Current {
+struct StatusResponse {
     #[serde(default)]
     status_code: String,
     #[serde(default)]
@@ -154,37 +154,37 @@ struct Current {
 ///
 /// # Errors
 /// The response is not the status of this charge.
-pub(super) fn now(charge: &Charge, body: &[u8]) -> Result<Option<Now>, String> {
-    let current: Current = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
+pub(super) fn parse_status(charge: &Charge, body: &[u8]) -> Result<Option<ChargeStatus>, String> {
+    let current: StatusResponse = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
     match current.status_code.as_str() {
         "200" | "201" | "202" | "407" => {}
         "401" => return Ok(None),
-        "404" => return Ok(Some(Now::NotThere)),
+        "404" => return Ok(Some(ChargeStatus::NotFound)),
         other => return Err(format!("status_code {other:?}")),
     }
-    Ok(Some(match meaning(&current.status_code, &current.status) {
-        Meaning::Paid if !charge.is(&current) => return Err("the response describes a different charge".to_owned()),
+    Ok(Some(match interpret(&current.status_code, &current.status) {
+        Meaning::Paid if !charge.matches(&current) => return Err("the response describes a different charge".to_owned()),
         Meaning::Paid if current.gross_amount != charge.gross_amount => {
-            Now::NotPaid(format!("paid with gross_amount {}", current.gross_amount))
+            ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))
         }
-        Meaning::Paid => Now::Paid,
+        Meaning::Paid => ChargeStatus::Paid,
         // The merchant kept the remainder, which an operator has to record.
-        Meaning::Other(Told::Reversed(words)) if current.status.transaction_status.starts_with("partial_") => {
-            Now::NotPaid(words)
+        Meaning::Other(ReportedStatus::Reversed(words)) if current.status.transaction_status.starts_with("partial_") => {
+            ChargeStatus::NotPaid(words)
         }
-        Meaning::Other(Told::Reversed(words) | Told::Ended(words)) => Now::TakenBack(words),
-        Meaning::Other(Told::Unknown(words)) => Now::NotPaid(words),
-        Meaning::Other(_) => Now::NotPaid(current.status.transaction_status),
+        Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => ChargeStatus::Reversed(words),
+        Meaning::Other(ReportedStatus::Unknown(words)) => ChargeStatus::NotPaid(words),
+        Meaning::Other(_) => ChargeStatus::NotPaid(current.status.transaction_status),
     }))
 }
 
 enum Meaning {
     Paid,
-    Other(Told),
+    Other(ReportedStatus),
 }
 
 /// Interprets a transaction status together with the signed status code.
-fn meaning(status_code: &str, status: &Status) -> Meaning {
+fn interpret(status_code: &str, status: &Status) -> Meaning {
     let (told, fraud) = (status.transaction_status.as_str(), status.fraud_status.as_deref());
     let words = || match fraud {
         Some(fraud) => format!("{told} with status_code {status_code} and fraud_status {fraud}"),
@@ -193,23 +193,23 @@ fn meaning(status_code: &str, status: &Status) -> Meaning {
     Meaning::Other(match (told, status_code, fraud) {
         ("settlement", "200", None | Some("accept")) | ("capture", "200", Some("accept")) => return Meaning::Paid,
         // A decision is still pending.
-        ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => Told::NotYet,
+        ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => ReportedStatus::NotYet,
         ("cancel" | "deny", "200", _) | ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => {
-            Told::Reversed(words())
+            ReportedStatus::Reversed(words())
         }
-        ("cancel" | "deny" | "expire" | "failure", ..) | ("capture", "202", Some("deny")) => Told::Ended(words()),
-        _ => Told::Unknown(words()),
+        ("cancel" | "deny" | "expire" | "failure", ..) | ("capture", "202", Some("deny")) => ReportedStatus::Ended(words()),
+        _ => ReportedStatus::Unknown(words()),
     })
 }
 
-fn is_signed_with(signed: &Signed, server_key: &Secret) -> bool {
+fn is_signed_with(signed: &SignedFields, server_key: &Secret) -> bool {
     let digest = Sha512::new()
         .chain_update(&signed.order_id)
         .chain_update(&signed.status_code)
         .chain_update(&signed.gross_amount)
         .chain_update(server_key.as_str())
         .finalize();
-    is_equal(signed.signature_key.to_ascii_lowercase().as_bytes(), hex::encode(digest).as_bytes())
+    constant_time_eq(signed.signature_key.to_ascii_lowercase().as_bytes(), hex::encode(digest).as_bytes())
 }
 
 #[cfg(test)]
@@ -233,7 +233,7 @@ mod tests {
         .into_bytes()
     }
 
-    fn read(body: &[u8], keys: &[Secret]) -> Result<Notice, Rejected> {
+    fn read(body: &[u8], keys: &[Secret]) -> Result<Notification, Rejected> {
         super::read(body, keys, &ForeignIds::of(&SerialKey::from_bytes([7; 32])))
     }
 
@@ -249,7 +249,7 @@ mod tests {
             r#","transaction_status":"capture","fraud_status":"accept""#,
         ] {
             let notice = read(&body("200", SIGNATURE, rest), &keys()).unwrap();
-            let Told::Paid(Command::RecordPayment { payment, order, amount }) = notice.told else {
+            let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) = notice.told else {
                 panic!("{rest} is paid: {notice:?}");
             };
             assert_eq!((payment.to_string(), order.to_string()), (format!("midtrans/{ORDER}"), ORDER.to_owned()));
@@ -259,19 +259,19 @@ mod tests {
         }
     }
 
-    fn told(status_code: &str, rest: &str) -> Told {
+    fn told(status_code: &str, rest: &str) -> ReportedStatus {
         let signature = hex::encode(Sha512::digest(format!("{ORDER}{status_code}20000.00{KEY}")));
         read(&body(status_code, &signature, rest), &keys()).expect("it is genuine").told
     }
 
     #[test]
     fn statuses_are_interpreted_with_the_signed_code() {
-        let meant = |told: Told| match told {
-            Told::Paid(_) => "paid",
-            Told::NotYet => "not yet",
-            Told::Ended(_) => "ended",
-            Told::Reversed(_) => "reversed",
-            Told::Unknown(_) => "unknown",
+        let meant = |told: ReportedStatus| match told {
+            ReportedStatus::Paid(_) => "paid",
+            ReportedStatus::NotYet => "not yet",
+            ReportedStatus::Ended(_) => "ended",
+            ReportedStatus::Reversed(_) => "reversed",
+            ReportedStatus::Unknown(_) => "unknown",
         };
         for (status, status_code, fraud, expected) in [
             ("settlement", "200", None, "paid"),
@@ -305,13 +305,16 @@ mod tests {
             let told = told(status_code, &format!(r#","transaction_status":"{status}"{fraud}"#));
             assert_eq!(meant(told), expected, "{status} {status_code} {fraud}");
         }
-        assert_eq!(told("407", r#","transaction_status":"expire""#), Told::Ended("expire with status_code 407".to_owned()));
+        assert_eq!(
+            told("407", r#","transaction_status":"expire""#),
+            ReportedStatus::Ended("expire with status_code 407".to_owned())
+        );
     }
 
     #[test]
     fn pending_signature_cannot_pay() {
         let altered = body("201", SIGNATURE_PENDING, r#","transaction_status":"settlement","fraud_status":"accept""#);
-        assert!(matches!(read(&altered, &keys()).unwrap().told, Told::Unknown(_)));
+        assert!(matches!(read(&altered, &keys()).unwrap().told, ReportedStatus::Unknown(_)));
     }
 
     #[test]
@@ -323,7 +326,7 @@ mod tests {
             "transaction_status": "settlement", "transaction_id": phone,
         });
         let notice = read(notice.to_string().as_bytes(), &keys()).unwrap();
-        assert!(matches!(notice.told, Told::Paid(_)) && !format!("{notice:?}").contains(phone), "{notice:?}");
+        assert!(matches!(notice.told, ReportedStatus::Paid(_)) && !format!("{notice:?}").contains(phone), "{notice:?}");
     }
 
     #[test]
@@ -345,7 +348,10 @@ mod tests {
         assert!(matches!(read(genuine.as_bytes(), &keys()[..1]), Err(Rejected::Forged(_))), "its key is not active any more");
         assert!(matches!(read(genuine.as_bytes(), &[]), Err(Rejected::Forged(_))));
         let loud = genuine.replace(SIGNATURE, &SIGNATURE.to_uppercase());
-        assert!(matches!(read(loud.as_bytes(), &keys()).unwrap().told, Told::Paid(_)), "digits may be of either case");
+        assert!(
+            matches!(read(loud.as_bytes(), &keys()).unwrap().told, ReportedStatus::Paid(_)),
+            "digits may be of either case"
+        );
     }
 
     #[test]
@@ -377,7 +383,7 @@ mod tests {
         let (signature, notice) = cut(&format!("{ORDER}-2201"), "200", "10000.00");
         assert_eq!(signature, pending, "the same signature fits both");
         let notice = read(notice.as_bytes(), &keys()).expect("it is signed");
-        assert!(matches!(notice.told, Told::Paid(_)));
+        assert!(matches!(notice.told, ReportedStatus::Paid(_)));
         assert_ne!(notice.about.order.unwrap().to_string(), ORDER);
     }
 
@@ -389,24 +395,24 @@ mod tests {
                 "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,
                 "fraud_status": "accept", "signature_key": "not asked for",
             });
-            now(&charge, body.to_string().as_bytes())
+            parse_status(&charge, body.to_string().as_bytes())
         };
         for paid in ["capture", "settlement"] {
-            assert_eq!(answer(ORDER, "200", "20000.00", paid), Ok(Some(Now::Paid)));
+            assert_eq!(answer(ORDER, "200", "20000.00", paid), Ok(Some(ChargeStatus::Paid)));
         }
         for status in ["cancel", "deny", "refund", "expire"] {
             assert!(
-                matches!(answer(ORDER, "202", "20000.00", status), Ok(Some(Now::TakenBack(words))) if words.starts_with(status))
+                matches!(answer(ORDER, "202", "20000.00", status), Ok(Some(ChargeStatus::Reversed(words))) if words.starts_with(status))
             );
         }
-        assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(Now::NotPaid("pending".to_owned()))));
-        assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(Now::NotPaid(_)))));
+        assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));
+        assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(ChargeStatus::NotPaid(_)))));
         assert!(answer("another", "200", "20000.00", "settlement").is_err());
         assert_eq!(answer("", "401", "", ""), Ok(None));
-        assert_eq!(answer("", "404", "", ""), Ok(Some(Now::NotThere)));
+        assert_eq!(answer("", "404", "", ""), Ok(Some(ChargeStatus::NotFound)));
         for no_status in ["", "400", "429", "500", "503"] {
             assert!(answer(ORDER, no_status, "20000.00", "settlement").is_err(), "{no_status}");
         }
-        assert!(now(&charge, b"<html>").is_err());
+        assert!(parse_status(&charge, b"<html>").is_err());
     }
 }

@@ -18,9 +18,9 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 
-use super::midtrans::{Charge, Now};
+use super::midtrans::{Charge, ChargeStatus};
 use super::{Secret, midtrans};
-use crate::limits::{MIDTRANS_STATUS_WITHIN, WEBHOOK_BODY_BYTES_MAX};
+use crate::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 
 /// Every character except those that are unreserved in a URL path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -28,12 +28,12 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Client of one GET Status endpoint.
-pub(super) struct MidtransStatus {
+pub(super) struct StatusClient {
     /// `host:port`.
     address: String,
 }
 
-impl MidtransStatus {
+impl StatusClient {
     pub(super) fn new(address: String) -> Self {
         Self { address }
     }
@@ -43,23 +43,28 @@ impl MidtransStatus {
     ///
     /// # Errors
     /// The status is unknown: retry later.
-    pub(super) async fn ask(&self, charge: &Charge, server_keys: &[Secret], deadline: Instant) -> Result<Now, String> {
-        let deadline = deadline.min(Instant::now() + MIDTRANS_STATUS_WITHIN);
+    pub(super) async fn query(
+        &self,
+        charge: &Charge,
+        server_keys: &[Secret],
+        deadline: Instant,
+    ) -> Result<ChargeStatus, String> {
+        let deadline = deadline.min(Instant::now() + MIDTRANS_STATUS_TIMEOUT);
         let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.address);
         let mut told = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(charge, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
                 Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => {
-                    midtrans::now(charge, &body).map_err(|why| unknown(&why))?
+                    midtrans::parse_status(charge, &body).map_err(|why| unknown(&why))?
                 }
                 Ok(Ok((status, _))) => return Err(unknown(&status)),
                 Ok(Err(error)) => return Err(unknown(&error)),
-                Err(_) => return Err(unknown(&format_args!("no response within {MIDTRANS_STATUS_WITHIN:?}"))),
+                Err(_) => return Err(unknown(&format_args!("no response within {MIDTRANS_STATUS_TIMEOUT:?}"))),
             };
             match now {
                 None => {}
-                Some(Now::NotThere) => told = Ok(Now::NotThere),
+                Some(ChargeStatus::NotFound) => told = Ok(ChargeStatus::NotFound),
                 Some(now) => return Ok(now),
             }
         }

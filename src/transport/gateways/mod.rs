@@ -1,6 +1,6 @@
 //! Webhook notifications from payment gateways, received over [`http`].
 //!
-//! One file per gateway turns a raw request into a [`Notice`]. It authenticates the sender first
+//! One file per gateway turns a raw request into a [`Notification`]. It authenticates the sender first
 //! and interprets the rest afterwards. The ledger decides what a payment means: a notification
 //! becomes the same `RecordPayment` command as a gRPC call.
 //!
@@ -27,11 +27,14 @@ use crate::transport::errors::Failure;
 
 pub use fields::ForeignIds;
 
+#[doc(hidden)]
+pub use crate::aliases::transport_gateways::*;
+
 /// Authenticated notification from a gateway.
 #[derive(Debug, Clone)]
-pub struct Notice {
-    pub about: About,
-    pub told: Told,
+pub struct Notification {
+    pub about: NotificationIds,
+    pub told: ReportedStatus,
     /// Identifies the charge when asking the gateway for its current status.
     pub charge: Option<midtrans::Charge>,
 }
@@ -39,7 +42,7 @@ pub struct Notice {
 /// Ids that the ledger has, or would have, for the subject of a notification. They are short and
 /// never contain personal numbers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct About {
+pub struct NotificationIds {
     pub payment: Option<PaymentName>,
     pub order: Option<OrderId>,
     /// The gateway's own id, if it is neither of the above. Its dashboard finds the payment by it.
@@ -48,7 +51,7 @@ pub struct About {
 
 /// Payment status that a gateway reported. The strings are in the gateway's own terms.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Told {
+pub enum ReportedStatus {
     /// Paid. Holds the `RecordPayment` command.
     Paid(Command),
     /// Still pending, or only a test of the webhook URL.
@@ -68,12 +71,12 @@ pub enum Rejected {
     /// Invalid, and from an unauthenticated sender.
     Malformed(Failure),
     /// Authentic but invalid. Money may have arrived, so an operator has to investigate.
-    Unusable(Failure, Box<About>),
+    Unusable(Failure, Box<NotificationIds>),
 }
 
 impl Rejected {
     /// Reclassifies an error in a notification that has been authenticated.
-    fn of_proved(self, about: About) -> Self {
+    fn authenticated(self, about: NotificationIds) -> Self {
         match self {
             Self::Malformed(failure) => Self::Unusable(failure, Box::new(about)),
             other => other,
@@ -109,7 +112,7 @@ impl fmt::Debug for Secret {
 }
 
 /// Compares in constant time, which the equality of `blake3::Hash` guarantees.
-fn is_equal(given: &[u8], expected: &[u8]) -> bool {
+fn constant_time_eq(given: &[u8], expected: &[u8]) -> bool {
     blake3::hash(given) == blake3::hash(expected)
 }
 
@@ -217,7 +220,7 @@ impl Outcome {
 
 /// Webhook counters since the node started.
 #[derive(Debug, Default)]
-pub struct NoticeMetrics {
+pub struct WebhookMetrics {
     /// Notifications by gateway and outcome.
     notices: [[Counter; Outcome::ALL.len()]; Source::ALL.len()],
     /// Requests to an unknown path, reported as [`Outcome::NotConfigured`] of [`OTHER_GATEWAY`].
@@ -228,7 +231,7 @@ pub struct NoticeMetrics {
     pub made_room: Counter,
 }
 
-impl NoticeMetrics {
+impl WebhookMetrics {
     #[must_use]
     pub fn of(&self, source: Source, outcome: Outcome) -> &Counter {
         &self.notices[source as usize][outcome as usize]

@@ -5,36 +5,36 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
-use super::{About, Outcome};
+use super::{NotificationIds, Outcome};
 use crate::domain::{PaymentOutcome, Reply};
 use crate::limits;
 use crate::transport::errors::Failure;
 use crate::transport::wire;
 
-pub(super) struct Answer {
+pub(super) struct WebhookResponse {
     pub(super) outcome: Outcome,
     /// Human-readable text, unless it is a success. It may quote the notification, so it is
     /// truncated.
     message: Option<String>,
     /// Set only for an authenticated notification.
-    about: About,
+    about: NotificationIds,
     /// Name and value of one additional member of the JSON body.
-    more: Option<(&'static str, Value)>,
+    extra: Option<(&'static str, Value)>,
 }
 
-impl Answer {
+impl WebhookResponse {
     pub(super) fn new(outcome: Outcome, message: Option<String>) -> Self {
         let message = message.map(|message| message.chars().take(limits::WEBHOOK_MESSAGE_CHARS_MAX).collect());
-        Self { outcome, message, about: About::default(), more: None }
+        Self { outcome, message, about: NotificationIds::default(), extra: None }
     }
 
-    pub(super) fn of_failure(outcome: Outcome, failure: Failure) -> Self {
+    pub(super) fn from_failure(outcome: Outcome, failure: Failure) -> Self {
         let more = Some(("error", failure.error_info()));
-        Self { more, ..Self::new(outcome, Some(failure.message)) }
+        Self { extra: more, ..Self::new(outcome, Some(failure.message)) }
     }
 
     /// Builds the response for a payment that is in the ledger.
-    pub(super) fn of_payment(payment: &PaymentOutcome, reply: &Reply, term: u64) -> Self {
+    pub(super) fn from_payment(payment: &PaymentOutcome, reply: &Reply, term: u64) -> Self {
         let outcome = match payment {
             _ if reply.replayed => Outcome::Replayed,
             PaymentOutcome::Applied(_) => Outcome::Recorded,
@@ -44,10 +44,10 @@ impl Answer {
             "outcome": wire::payment_outcome(payment).as_str_name(),
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
-        Self { more: Some(("payment", told)), ..Self::new(outcome, None) }
+        Self { extra: Some(("payment", told)), ..Self::new(outcome, None) }
     }
 
-    pub(super) fn about(self, about: About) -> Self {
+    pub(super) fn about(self, about: NotificationIds) -> Self {
         Self { about, ..self }
     }
 
@@ -56,7 +56,7 @@ impl Answer {
     pub(super) fn log(&self, gateway: &str) {
         let outcome = self.outcome.name();
         let told = self.message.as_deref().unwrap_or_default();
-        match (self.outcome, self.about == About::default()) {
+        match (self.outcome, self.about == NotificationIds::default()) {
             (Outcome::Recorded | Outcome::Replayed | Outcome::Ignored, _) => {}
             // Any sender can cause these, including by a partial request. The metric counts them,
             // and debug level keeps them from flooding the log.
@@ -65,7 +65,7 @@ impl Answer {
                 tracing::debug!(event = "webhook_notice", gateway, outcome, "webhook notification: {told}");
             }
             _ => {
-                let About { payment, order, transaction } = &self.about;
+                let NotificationIds { payment, order, transaction } = &self.about;
                 tracing::warn!(
                     event = "webhook_notice",
                     gateway,
@@ -79,13 +79,13 @@ impl Answer {
         }
     }
 
-    pub(super) fn response(self) -> Response {
+    pub(super) fn into_http(self) -> Response {
         let status = status_of(self.outcome);
         let mut body = json!({ "outcome": self.outcome.name() });
         if let Some(message) = self.message {
             body["message"] = message.into();
         }
-        let About { payment, order, transaction } = self.about;
+        let NotificationIds { payment, order, transaction } = self.about;
         let names = [
             ("payment", payment.map(|name| name.to_string())),
             ("order", order.map(|id| id.to_string())),
@@ -96,7 +96,7 @@ impl Answer {
                 body["about"][name] = id.into();
             }
         }
-        if let Some((name, value)) = self.more {
+        if let Some((name, value)) = self.extra {
             body[name] = value;
         }
         let mut response = (status, Json(body)).into_response();

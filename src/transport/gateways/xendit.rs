@@ -26,9 +26,10 @@
 use serde::Deserialize;
 
 use super::fields::{
-    Field, charge_of, check_currency, order_of, our_order, parse, payment_of, record_payment, text_of_number, whole_rupiah,
+    Field, charge_of, check_currency, number_as_text, order_of, parse, parse_own_order, payment_of, record_payment,
+    whole_rupiah,
 };
-use super::{About, ForeignIds, Notice, Rejected, Secret, Source, Told, is_equal, malformed};
+use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed};
 use crate::domain::{Command, OrderId, PaymentName};
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
@@ -50,9 +51,9 @@ struct Envelope {
 /// Union of the fields of all formats, either of a callback or of an event's `data`.
 #[derive(Deserialize, Default)]
 struct Fields {
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     id: Option<String>,
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     payment_id: Option<String>,
     payment_request_id: Option<String>,
     invoice_id: Option<String>,
@@ -63,13 +64,13 @@ struct Fields {
     ewallet_type: Option<String>,
     status: Option<String>,
     payment_status: Option<String>,
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     amount: Option<String>,
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     paid_amount: Option<String>,
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     capture_amount: Option<String>,
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     request_amount: Option<String>,
     captures: Option<Vec<Capture>>,
     capture_method: Option<String>,
@@ -83,7 +84,7 @@ struct QrCode {
 
 #[derive(Deserialize)]
 struct Capture {
-    #[serde(default, deserialize_with = "text_of_number")]
+    #[serde(default, deserialize_with = "number_as_text")]
     capture_amount: Option<String>,
 }
 
@@ -91,25 +92,25 @@ struct Capture {
 ///
 /// # Errors
 /// See [`Rejected`].
-pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &ForeignIds) -> Result<Notice, Rejected> {
+pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &ForeignIds) -> Result<Notification, Rejected> {
     let given = token.unwrap_or_default();
-    if !tokens.iter().fold(false, |proved, secret| proved | is_equal(given, secret.as_str().as_bytes())) {
+    if !tokens.iter().fold(false, |proved, secret| proved | constant_time_eq(given, secret.as_str().as_bytes())) {
         return Err(Rejected::Forged("x-callback-token does not match any token of this account"));
     }
-    let unread = |why: Rejected| why.of_proved(About::default());
+    let unread = |why: Rejected| why.authenticated(NotificationIds::default());
     let envelope: Envelope = parse(body).map_err(unread)?;
     let callback: Fields = parse(body).map_err(unread)?;
-    let form = form_of(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
+    let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
     let about = form.about(foreign);
     let told = match form.stage {
-        Stage::Paid => Told::Paid(form.command(foreign).map_err(|why| why.of_proved(about.clone()))?),
+        Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
         Stage::Other(told) => told,
     };
-    Ok(Notice { about, told, charge: None })
+    Ok(Notification { about, told, charge: None })
 }
 
 /// Notification whose format has been recognised.
-struct Form<'a> {
+struct Parsed<'a> {
     payment: Payment<'a>,
     order: Field<'a>,
     /// Name of the amount field, and the amount received.
@@ -127,10 +128,10 @@ enum Payment<'a> {
 
 enum Stage {
     Paid,
-    Other(Told),
+    Other(ReportedStatus),
 }
 
-impl Form<'_> {
+impl Parsed<'_> {
     fn payment(&self, foreign: &ForeignIds) -> Result<PaymentName, Rejected> {
         match self.payment {
             Payment::Id(id) => payment_of(Source::Xendit, foreign, id, self.order),
@@ -142,13 +143,13 @@ impl Form<'_> {
         order_of(Source::Xendit, foreign, self.order)
     }
 
-    fn about(&self, foreign: &ForeignIds) -> About {
+    fn about(&self, foreign: &ForeignIds) -> NotificationIds {
         let order = match self.stage {
             // A refund's reference identifies the refund, not the order.
-            Stage::Other(Told::Reversed(_)) => our_order(self.order.text),
+            Stage::Other(ReportedStatus::Reversed(_)) => parse_own_order(self.order.text),
             _ => self.order(foreign).ok(),
         };
-        About { payment: self.payment(foreign).ok(), order, transaction: None }
+        NotificationIds { payment: self.payment(foreign).ok(), order, transaction: None }
     }
 
     fn command(self, foreign: &ForeignIds) -> Result<Command, Rejected> {
@@ -159,11 +160,11 @@ impl Form<'_> {
     }
 }
 
-fn form_of<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: &'a Fields) -> Result<Form<'a>, Rejected> {
+fn parse_format<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: &'a Fields) -> Result<Parsed<'a>, Rejected> {
     let status = callback.status.as_deref();
     let form = |payment, order, stage| {
         let amount = ("amount", Ok(callback.amount.clone().unwrap_or_default()));
-        Form { payment, order, amount, currency: callback.currency.as_deref(), stage }
+        Parsed { payment, order, amount, currency: callback.currency.as_deref(), stage }
     };
     let id = Payment::Id(Field::new("id", callback.id.as_ref()));
     let external_id = Field::new("external_id", callback.external_id.as_ref());
@@ -173,9 +174,9 @@ fn form_of<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: &'a F
             let external_id = callback.qr_code.as_ref().and_then(|code| code.external_id.as_ref());
             form(id, Field::new("qr_code.external_id", external_id), event_stage("qr.payment", status))
         }
-        (Some(event), Some(data), _) => event_form(event, data),
+        (Some(event), Some(data), _) => parse_event(event, data),
         (Some(event), None, _) if PAID_EVENTS.contains(&event) => return Err(malformed("data", "is missing")),
-        (Some(event), None, _) => form(id, external_id, Stage::Other(Told::Unknown(format!("{event} without data")))),
+        (Some(event), None, _) => form(id, external_id, Stage::Other(ReportedStatus::Unknown(format!("{event} without data")))),
         (None, _, Some(wallet)) if callback.id.is_none() => {
             let status = callback.payment_status.as_deref().or(status);
             form(Payment::Charge(wallet, external_id), external_id, wallet_stage(status))
@@ -186,7 +187,7 @@ fn form_of<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: &'a F
         (None, ..) => {
             let amount = callback.paid_amount.as_ref().or(callback.amount.as_ref());
             let amount = ("amount", Ok(amount.cloned().unwrap_or_default()));
-            Form { amount, ..form(id, external_id, invoice_stage(status)) }
+            Parsed { amount, ..form(id, external_id, invoice_stage(status)) }
         }
     })
 }
@@ -195,15 +196,15 @@ fn wallet_of(callback: &Fields) -> Option<&'static str> {
     WALLETS.into_iter().find(|wallet| callback.ewallet_type.as_deref() == Some(*wallet))
 }
 
-fn event_form<'a>(event: &'a str, data: &'a Fields) -> Form<'a> {
+fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     let stage = event_stage(event, data.status.as_deref());
     // A refund has its own id, and refers to the payment by one of these fields.
     let refunded = match stage {
-        Stage::Other(Told::Reversed(_)) => data.invoice_id.as_ref().or(data.payment_request_id.as_ref()),
+        Stage::Other(ReportedStatus::Reversed(_)) => data.invoice_id.as_ref().or(data.payment_request_id.as_ref()),
         _ => None,
     };
     let id = data.payment_id.as_ref().or(refunded).or(data.id.as_ref());
-    Form {
+    Parsed {
         payment: Payment::Id(Field::new("data.id", id)),
         order: Field::new("data.reference_id", data.reference_id.as_ref()),
         amount: event_amount(event, data),
@@ -238,17 +239,17 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     let words = || format!("{event} with status {}", status.unwrap_or("missing"));
     let is_paid_event = PAID_EVENTS.contains(&event);
     let told = if is_reversal(event) {
-        Told::Reversed(words())
+        ReportedStatus::Reversed(words())
     } else if !is_paid_event && !UNPAID_EVENTS.contains(&event) {
-        Told::Unknown(words())
+        ReportedStatus::Unknown(words())
     } else {
         match status {
             Some("SUCCEEDED") if is_paid_event => return Stage::Paid,
             Some("COMPLETED") if event == "qr.payment" => return Stage::Paid,
-            Some("PENDING" | "AUTHORIZED" | "AWAITING_CAPTURE" | "REQUIRES_ACTION") => Told::NotYet,
-            Some("FAILED" | "EXPIRED" | "CANCELED") => Told::Ended(words()),
-            Some("VOIDED") => Told::Reversed(words()),
-            _ => Told::Unknown(words()),
+            Some("PENDING" | "AUTHORIZED" | "AWAITING_CAPTURE" | "REQUIRES_ACTION") => ReportedStatus::NotYet,
+            Some("FAILED" | "EXPIRED" | "CANCELED") => ReportedStatus::Ended(words()),
+            Some("VOIDED") => ReportedStatus::Reversed(words()),
+            _ => ReportedStatus::Unknown(words()),
         }
     };
     Stage::Other(told)
@@ -272,9 +273,9 @@ fn callback_stage(form: &str, status: Option<&str>, paid: &[&str]) -> Stage {
     let words = || format!("{form} with status {}", status.unwrap_or("missing"));
     Stage::Other(match status {
         Some(status) if paid.contains(&status) => return Stage::Paid,
-        Some("PENDING") => Told::NotYet,
-        Some("EXPIRED" | "FAILED") => Told::Ended(words()),
-        _ => Told::Unknown(words()),
+        Some("PENDING") => ReportedStatus::NotYet,
+        Some("EXPIRED" | "FAILED") => ReportedStatus::Ended(words()),
+        _ => ReportedStatus::Unknown(words()),
     })
 }
 
@@ -287,21 +288,21 @@ mod tests {
 
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 
-    fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret]) -> Result<Notice, Rejected> {
+    fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret]) -> Result<Notification, Rejected> {
         super::read(token, body, tokens, &ForeignIds::of(&SerialKey::from_bytes([7; 32])))
     }
 
-    fn read_with(token: &str, body: &str) -> Result<Notice, Rejected> {
+    fn read_with(token: &str, body: &str) -> Result<Notification, Rejected> {
         read(Some(token.as_bytes()), body.as_bytes(), &[Secret::new("older"), Secret::new("token")])
     }
 
-    fn told(body: &Value) -> Told {
+    fn told(body: &Value) -> ReportedStatus {
         read_with("token", &body.to_string()).unwrap_or_else(|why| panic!("{body}: {why:?}")).told
     }
 
     fn paid(body: &Value) -> (String, String, u64) {
         match told(body) {
-            Told::Paid(Command::RecordPayment { payment, order, amount }) => {
+            ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) => {
                 (payment.to_string(), order.to_string(), amount.as_idr())
             }
             other => panic!("{body}: {other:?}"),
@@ -399,11 +400,11 @@ mod tests {
     #[test]
     fn statuses_are_classified() {
         let meant = |body: &Value| match told(body) {
-            Told::Paid(_) => "paid",
-            Told::NotYet => "not yet",
-            Told::Ended(_) => "ended",
-            Told::Reversed(_) => "reversed",
-            Told::Unknown(_) => "unknown",
+            ReportedStatus::Paid(_) => "paid",
+            ReportedStatus::NotYet => "not yet",
+            ReportedStatus::Ended(_) => "ended",
+            ReportedStatus::Reversed(_) => "reversed",
+            ReportedStatus::Unknown(_) => "unknown",
         };
         for (status, expected) in
             [("PAID", "paid"), ("SETTLED", "paid"), ("PENDING", "not yet"), ("EXPIRED", "ended"), ("SPLIT", "unknown")]
@@ -440,8 +441,9 @@ mod tests {
     #[test]
     fn unpaid_notification_carries_its_ids() {
         let about = |body: &Value| read_with("token", &body.to_string()).unwrap().about;
-        let shown =
-            |about: &About| (about.payment.as_ref().map(ToString::to_string), about.order.map(|order| order.to_string()));
+        let shown = |about: &NotificationIds| {
+            (about.payment.as_ref().map(ToString::to_string), about.order.map(|order| order.to_string()))
+        };
         let ours = (Some("xendit/py-1".to_owned()), Some(ORDER.to_owned()));
         for name in ["payment.failure", "payment.a_word_of_next_year"] {
             assert_eq!(shown(&about(&event(name, &payment("FAILED")))), ours, "{name}");
@@ -460,7 +462,7 @@ mod tests {
         assert!(matches!(read(None, b"{}", &[Secret::new("token")]), Err(Rejected::Forged(_))));
         assert!(matches!(read(None, b"{}", &[]), Err(Rejected::Forged(_))));
         let notice = read_with("older", &invoice("PAID").to_string()).unwrap();
-        assert!(matches!(notice.told, Told::Paid(_)), "two tokens are active");
+        assert!(matches!(notice.told, ReportedStatus::Paid(_)), "two tokens are active");
     }
 
     #[test]

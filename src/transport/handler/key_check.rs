@@ -6,17 +6,17 @@
 
 use std::time::Instant;
 
-use super::Edge;
+use super::Handler;
 use crate::consensus::Consistency;
 use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode};
 use crate::limits;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 
-impl<N: LedgerNode> Edge<N> {
+impl<N: LedgerNode> Handler<N> {
     /// Returns the cached key check of this series, or else of the first cached series, since all
     /// share one key. Returns `None` if the cache is empty.
-    fn known_key_check(&self, series: Option<SeriesCode>) -> Option<(SeriesCode, KeyCheck)> {
+    fn cached_key_check(&self, series: Option<SeriesCode>) -> Option<(SeriesCode, KeyCheck)> {
         let known = self.inner.key_checks.read();
         let met = series.and_then(|series| known.get_key_value(&series)).or_else(|| known.first_key_value());
         met.map(|(series, key_check)| (*series, *key_check))
@@ -26,9 +26,9 @@ impl<N: LedgerNode> Edge<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
-    pub(in crate::transport) fn learn(&self, series: &Series) -> Result<(), Failure> {
+    pub(in crate::transport) fn cache_key_check(&self, series: &Series) -> Result<(), Failure> {
         self.inner.key_checks.write().insert(series.code, series.key_check);
-        self.same_key(series.code, series.key_check)
+        self.compare_key(series.code, series.key_check)
     }
 
     /// Returns the cached series that were opened with a different key from this node's.
@@ -45,13 +45,13 @@ impl<N: LedgerNode> Edge<N> {
     /// `SERIAL_KEY_MISMATCH` if this node would generate different codes for the series than the
     /// node that opened it.
     pub(in crate::transport) async fn check_key(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
-        match self.known_key_check(Some(series)) {
-            Some((series, key_check)) => self.same_key(series, key_check),
+        match self.cached_key_check(Some(series)) {
+            Some((series, key_check)) => self.compare_key(series, key_check),
             None => self.look_up_and_check_key(series, deadline).await,
         }
     }
 
-    fn same_key(&self, series: SeriesCode, key_check: KeyCheck) -> Result<(), Failure> {
+    fn compare_key(&self, series: SeriesCode, key_check: KeyCheck) -> Result<(), Failure> {
         if key_check == self.inner.key_check {
             return Ok(());
         }
@@ -68,7 +68,7 @@ impl<N: LedgerNode> Edge<N> {
         let (_, found) = looked_up.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))?;
         let found =
             found.ok_or_else(|| Failure::new(Reason::OutcomeUnknown, format!("series {series} is not known on this node")))?;
-        self.learn(&found)
+        self.cache_key_check(&found)
     }
 
     /// Checks that this node has the ledger's key, before it judges a code or derives an id from
@@ -84,17 +84,17 @@ impl<N: LedgerNode> Edge<N> {
         series: Option<SeriesCode>,
         deadline: Instant,
     ) -> Result<(), Failure> {
-        if let Some((series, key_check)) = self.known_key_check(series) {
-            return self.same_key(series, key_check);
+        if let Some((series, key_check)) = self.cached_key_check(series) {
+            return self.compare_key(series, key_check);
         }
         let within = deadline.saturating_duration_since(Instant::now());
         let (_, first) = self.read(Consistency::Linearizable, within, |view| view.first_series()).await?;
         // Without a series, no code has ever been issued.
-        first.map_or(Ok(()), |first| self.learn(&first))
+        first.map_or(Ok(()), |first| self.cache_key_check(&first))
     }
 }
 
-impl Edge<ClusterNode> {
+impl Handler<ClusterNode> {
     /// Caches the key check of every series in this replica, so that a key mismatch is known before
     /// the first code is requested.
     ///
@@ -104,7 +104,7 @@ impl Edge<ClusterNode> {
         let (_, all) = self.read(Consistency::Stale, limits::SERIAL_KEY_INTERVAL, |view| view.all_series()).await?;
         for series in all {
             // A mismatch stays in the cache, and `series_of_other_keys` reports it.
-            let _ = self.learn(&series);
+            let _ = self.cache_key_check(&series);
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::RwLock;
 
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
 use crate::domain::serial_code::{self, SerialKey};
 use crate::domain::{Command, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, SeriesCode, StampNumber};
@@ -20,11 +20,11 @@ use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::storage::StorageError;
-use crate::transport::admission::concurrency_limit::{Kind, Room};
+use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter};
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire::{self, validate};
-use read_pool::{NotRun, ReadThreads};
+use read_pool::{ReadPool, ReadPoolError};
 
 /// Callback for every storage error that a call meets. The node cannot continue, and reports why.
 pub type OnStorageError = Arc<dyn Fn(&StorageError) + Send + Sync>;
@@ -37,16 +37,16 @@ pub(super) fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) 
 }
 
 /// Number of serial codes that still fit in a response.
-pub(super) struct CodeRoom(u32);
+pub(super) struct CodeBudget(u32);
 
-impl CodeRoom {
-    pub(super) fn of_an_answer() -> Self {
-        Self(limits::ANSWER_CODES_MAX)
+impl CodeBudget {
+    pub(super) fn per_response() -> Self {
+        Self(limits::RESPONSE_CODES_MAX)
     }
 }
 
 /// Request handler. Clones are cheap and share their state.
-pub struct Edge<N> {
+pub struct Handler<N> {
     inner: Arc<Inner<N>>,
 }
 
@@ -54,30 +54,30 @@ struct Inner<N> {
     node: N,
     key: SerialKey,
     key_check: KeyCheck,
-    reads: ReadThreads,
-    limiter: Arc<Room>,
+    reads: ReadPool,
+    limiter: Arc<ConcurrencyLimiter>,
     on_storage_error: OnStorageError,
     /// Holds only opened series, so its size is bounded by what operators open.
     key_checks: RwLock<BTreeMap<SeriesCode, KeyCheck>>,
 }
 
-impl<N> Clone for Edge<N> {
+impl<N> Clone for Handler<N> {
     fn clone(&self) -> Self {
         Self { inner: self.inner.clone() }
     }
 }
 
-impl<N: LedgerNode> Edge<N> {
+impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// The read threads could not be spawned.
     pub fn start(node: N, key: SerialKey, on_storage_error: OnStorageError) -> std::io::Result<Self> {
         let key_check = key.key_check();
-        let reads = ReadThreads::start()?;
+        let reads = ReadPool::start()?;
         let (limiter, key_checks) = (Arc::default(), RwLock::default());
         Ok(Self { inner: Arc::new(Inner { node, key, key_check, reads, limiter, on_storage_error, key_checks }) })
     }
 
-    pub(super) fn limiter(&self) -> &Arc<Room> {
+    pub(super) fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
         &self.inner.limiter
     }
 
@@ -110,8 +110,8 @@ impl<N: LedgerNode> Edge<N> {
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, Failure> {
-        let class = Class::of(&commands);
-        if class.is_below_reads()
+        let class = PriorityClass::of(&commands);
+        if class.is_shed_with_reads()
             && let Some(others) = self.shed_above_orders()
         {
             self.inner.node.shed(class);
@@ -119,8 +119,9 @@ impl<N: LedgerNode> Edge<N> {
         }
         // A unary order already holds a permit from load shedding, for an order or for a batch.
         // Anything that contains a payment is left to the proposal queue.
-        let has_no_permit = class == Class::Batch || (stream.is_some() && matches!(commands[..], [Command::PlaceOrder { .. }]));
-        if has_no_permit && !self.inner.limiter.has_for(Kind::NewOrder) {
+        let has_no_permit =
+            class == PriorityClass::Batch || (stream.is_some() && matches!(commands[..], [Command::PlaceOrder { .. }]));
+        if has_no_permit && !self.inner.limiter.would_admit(CallKind::NewOrder) {
             self.inner.node.shed(class);
             return Err(Failure::new(
                 Reason::Overloaded,
@@ -145,8 +146,8 @@ impl<N: LedgerNode> Edge<N> {
         let limiter = &self.inner.limiter;
         let full = [
             (self.inner.reads.is_full(), "reads"),
-            (!limiter.has_for(Kind::Notice), "webhook notifications"),
-            (!limiter.has_for(Kind::Batch), "batches"),
+            (!limiter.would_admit(CallKind::Webhook), "webhook notifications"),
+            (!limiter.would_admit(CallKind::Batch), "batches"),
         ];
         full.into_iter().find_map(|(is_full, what)| is_full.then_some(what))
     }
@@ -155,8 +156,8 @@ impl<N: LedgerNode> Edge<N> {
     pub(super) async fn submit_one(&self, command: Command, within: Duration) -> Result<CommandResponse, Failure> {
         let deadline = Instant::now() + within;
         let submitted = self.submit(vec![command], within).await?;
-        let reply = submitted.replies.into_iter().next().ok_or_else(unanswered)?;
-        self.answer(reply, submitted.term, deadline, &mut CodeRoom::of_an_answer()).await
+        let reply = submitted.replies.into_iter().next().ok_or_else(unexpected_reply)?;
+        self.command_response(reply, submitted.term, deadline, &mut CodeBudget::per_response()).await
     }
 
     /// Submits a batch. `results[i]` is the result of `commands[i]`, whatever happens to the
@@ -182,15 +183,15 @@ impl<N: LedgerNode> Edge<N> {
             Ok(submitted) => (submitted.term, submitted.replies.iter()),
             Err(_) => (0, [].iter()),
         };
-        let mut budget = CodeRoom::of_an_answer();
+        let mut budget = CodeBudget::per_response();
         let mut results = Vec::with_capacity(bad.len());
         for bad in bad {
             let answer = match (bad, &submitted) {
                 (Some(bad), _) => Err(bad),
                 (None, Err(failure)) => Err(failure.clone()),
                 (None, Ok(_)) => match replies.next() {
-                    Some(reply) => self.answer(reply.clone(), term, deadline, &mut budget).await,
-                    None => Err(unanswered()),
+                    Some(reply) => self.command_response(reply.clone(), term, deadline, &mut budget).await,
+                    None => Err(unexpected_reply()),
                 },
             };
             let answer = answer.unwrap_or_else(|failure| CommandResponse::Error(failure.command_error()));
@@ -199,12 +200,12 @@ impl<N: LedgerNode> Edge<N> {
         v1::SubmitBatchResponse { batch_id: batch.batch_id, results }
     }
 
-    async fn answer(
+    async fn command_response(
         &self,
         reply: Reply,
         term: u64,
         deadline: Instant,
-        budget: &mut CodeRoom,
+        budget: &mut CodeBudget,
     ) -> Result<CommandResponse, Failure> {
         let receipt = wire::receipt(reply.place, reply.replayed, term);
         match reply.outcome {
@@ -216,7 +217,7 @@ impl<N: LedgerNode> Edge<N> {
             Outcome::PaymentRecorded(outcome) => {
                 let serials = match &outcome {
                     PaymentOutcome::Applied(range) => {
-                        let printed = self.printed(range, deadline, budget).await;
+                        let printed = self.range_with_codes(range, deadline, budget).await;
                         // The command took effect, even if the codes cannot be returned.
                         Some(printed.map_err(|failure| failure.of_executed(receipt))?)
                     }
@@ -241,17 +242,17 @@ impl<N: LedgerNode> Edge<N> {
             }
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
             Outcome::SeriesOpened | Outcome::OrdersExpired { .. } | Outcome::RefundSettled | Outcome::PolicySet => {
-                Err(unanswered())
+                Err(unexpected_reply())
             }
         }
     }
 
     /// Converts a range with its serial codes, or without them if they do not all fit the response.
-    pub(super) async fn printed(
+    pub(super) async fn range_with_codes(
         &self,
         range: &SerialRange,
         deadline: Instant,
-        budget: &mut CodeRoom,
+        budget: &mut CodeBudget,
     ) -> Result<v1::SerialRange, Failure> {
         let quantity = range.quantity.get();
         if quantity > budget.0 {
@@ -266,7 +267,7 @@ impl<N: LedgerNode> Edge<N> {
             })?;
             codes.push(serial_code::encode(&self.inner.key, range.series, number).as_str().to_owned());
             budget.0 -= 1;
-            if budget.0.is_multiple_of(limits::CODES_PRINTED_AT_ONCE) {
+            if budget.0.is_multiple_of(limits::CODES_PER_YIELD) {
                 tokio::task::yield_now().await;
             }
         }
@@ -302,7 +303,7 @@ impl<N: LedgerNode> Edge<N> {
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.looked_up(deadline, self.inner.reads.run(look_up)).await
+        self.await_read(deadline, self.inner.reads.run(look_up)).await
     }
 
     /// Like [`Self::look_up`], for a page of history, which must not delay point reads.
@@ -311,23 +312,23 @@ impl<N: LedgerNode> Edge<N> {
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.looked_up(deadline, self.inner.reads.run_page(look_up)).await
+        self.await_read(deadline, self.inner.reads.run_page(look_up)).await
     }
 
-    async fn looked_up<T>(
+    async fn await_read<T>(
         &self,
         deadline: tokio::time::Instant,
-        read: impl Future<Output = Result<Result<T, StorageError>, NotRun>>,
+        read: impl Future<Output = Result<Result<T, StorageError>, ReadPoolError>>,
     ) -> Result<T, Failure> {
         let slow = |_| Failure::new(Reason::Overloaded, "the ledger was not read within the deadline: the disk may be slow");
         let looked_up = tokio::time::timeout_at(deadline, read).await.map_err(slow)?;
-        looked_up.map_err(|error| self.unread(error))?.map_err(|error| self.stop_for(error))
+        looked_up.map_err(|error| self.pool_failure(error))?.map_err(|error| self.stop_for(error))
     }
 
-    fn unread(&self, error: NotRun) -> Failure {
+    fn pool_failure(&self, error: ReadPoolError) -> Failure {
         match error {
-            NotRun::Overloaded => Failure::new(Reason::Overloaded, error.to_string()),
-            NotRun::Panicked => {
+            ReadPoolError::Overloaded => Failure::new(Reason::Overloaded, error.to_string()),
+            ReadPoolError::Panicked => {
                 let cause = error.to_string();
                 (self.inner.on_storage_error)(&StorageError::Io { operation: "read the ledger", cause: cause.clone() });
                 Failure::new(Reason::NodeStopped, cause)
@@ -346,6 +347,6 @@ impl<N: LedgerNode> Edge<N> {
 }
 
 /// Error for a reply that belongs to another kind of command. That is a bug, never a refusal.
-fn unanswered() -> Failure {
+fn unexpected_reply() -> Failure {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command")
 }

@@ -19,7 +19,7 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// Reason why a read produced no result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum NotRun {
+pub enum ReadPoolError {
     #[error("too many reads are queued")]
     Overloaded,
     /// A bug, or a store in an impossible state. The node cannot continue.
@@ -29,13 +29,13 @@ pub enum NotRun {
 
 /// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
-pub struct ReadThreads {
+pub struct ReadPool {
     jobs: SyncSender<Job>,
     history: Arc<Semaphore>,
     queue_slots: Arc<Semaphore>,
 }
 
-impl ReadThreads {
+impl ReadPool {
     /// # Errors
     /// A thread could not be spawned.
     pub fn start() -> std::io::Result<Self> {
@@ -61,25 +61,25 @@ impl ReadThreads {
     /// Runs `read` on one of the threads. Dropping the future does not cancel it.
     ///
     /// # Errors
-    /// See [`NotRun`].
-    pub async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, NotRun> {
-        let slot = self.queue_slots.clone().try_acquire_owned().map_err(|_| NotRun::Overloaded)?;
+    /// See [`ReadPoolError`].
+    pub async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, ReadPoolError> {
+        let slot = self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)?;
         let (done, result) = oneshot::channel();
         let job: Job = Box::new(move || {
             drop(slot);
             // A caller that has gone away does not need the result.
             drop(done.send(read()));
         });
-        self.jobs.try_send(job).map_err(|_| NotRun::Overloaded)?;
-        result.await.map_err(|_| NotRun::Panicked)
+        self.jobs.try_send(job).map_err(|_| ReadPoolError::Overloaded)?;
+        result.await.map_err(|_| ReadPoolError::Panicked)
     }
 
     /// Runs the read of a history page. These queue for at most [`limits::HISTORY_READ_THREADS`] of
     /// the threads.
     ///
     /// # Errors
-    /// See [`NotRun`].
-    pub async fn run_page<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, NotRun> {
+    /// See [`ReadPoolError`].
+    pub async fn run_page<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, ReadPoolError> {
         let turn = self.history.clone().acquire_owned().await.expect("the semaphore is never closed");
         // Hold the permit until the page has been read, even if the caller stops waiting.
         self.run(move || (read(), turn).0).await
@@ -105,17 +105,17 @@ mod tests {
 
     #[tokio::test]
     async fn panicking_read_is_reported_and_threads_survive() {
-        let threads = ReadThreads::start().unwrap();
+        let threads = ReadPool::start().unwrap();
         // More panics than there are threads.
         for _ in 0..=limits::READ_THREADS {
-            assert_eq!(threads.run(|| panic!("intentional test panic")).await, Err::<(), _>(NotRun::Panicked));
+            assert_eq!(threads.run(|| panic!("intentional test panic")).await, Err::<(), _>(ReadPoolError::Panicked));
         }
         assert_eq!(threads.run(|| 7).await, Ok(7));
     }
 
     #[tokio::test]
     async fn slow_history_pages_leave_a_thread_for_point_reads() {
-        let threads = ReadThreads::start().unwrap();
+        let threads = ReadPool::start().unwrap();
         let (release, held) = std::sync::mpsc::channel::<()>();
         let held = Arc::new(Mutex::new(held));
         // As many pages as there are threads, submitted first.

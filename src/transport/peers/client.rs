@@ -27,7 +27,7 @@ use tonic_types::StatusExt;
 
 use super::ClusterIdentity;
 use super::identity::Cluster;
-use super::metrics::{PeerCalls, PeerFigures};
+use super::metrics::{PeerCalls, PeerMetrics};
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
 use crate::proto::raft::peer_service_client::PeerServiceClient;
@@ -40,6 +40,9 @@ use crate::proto::raft::{
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
 
+#[doc(hidden)]
+pub use crate::aliases::transport_peers_client::*;
+
 type Client = PeerServiceClient<Channel>;
 
 /// Creates links to the other nodes. Consensus owns them.
@@ -47,18 +50,18 @@ pub struct GrpcPeers {
     identity: ClusterIdentity,
     /// Overrides by node id, and by the address in the log for a node that replaces a member at
     /// that address under a new id.
-    dial: Dial,
-    figures: Arc<PeerFigures>,
+    dial: DialOverrides,
+    figures: Arc<PeerMetrics>,
 }
 
 /// Addresses at which this node calls peers instead of the addresses in the log.
 #[derive(Debug, Clone, Default)]
-pub struct Dial {
+pub struct DialOverrides {
     pub by_id: HashMap<u64, String>,
     pub by_peer_address: HashMap<String, String>,
 }
 
-impl Dial {
+impl DialOverrides {
     pub(super) fn address<'a>(&'a self, node_id: u64, peer_address: &'a str) -> &'a str {
         self.by_id.get(&node_id).or_else(|| self.by_peer_address.get(peer_address)).map_or(peer_address, String::as_str)
     }
@@ -66,12 +69,12 @@ impl Dial {
 
 impl GrpcPeers {
     #[must_use]
-    pub fn new(identity: ClusterIdentity, dial: Dial) -> Self {
+    pub fn new(identity: ClusterIdentity, dial: DialOverrides) -> Self {
         Self { identity, dial, figures: Arc::default() }
     }
 
     #[must_use]
-    pub fn figures(&self) -> Arc<PeerFigures> {
+    pub fn figures(&self) -> Arc<PeerMetrics> {
         self.figures.clone()
     }
 }
@@ -99,7 +102,7 @@ pub struct GrpcPeerLink {
 
 impl GrpcPeerLink {
     pub(super) fn new(identity: &ClusterIdentity, node_id: u64, address: &str) -> Self {
-        let (urgent, bulk) = (connect_lazily(address, Some(limits::PEER_UNACKNOWLEDGED_MAX)), connect_lazily(address, None));
+        let (urgent, bulk) = (connect_lazily(address, Some(limits::PEER_TCP_USER_TIMEOUT)), connect_lazily(address, None));
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
     }
 
@@ -111,7 +114,7 @@ impl GrpcPeerLink {
     /// Joins the node to `cluster`, which this node need not belong to yet.
     pub(super) async fn join(&self, cluster: &Cluster, within: Duration) -> Result<JoinResponse, LinkError> {
         let send = |mut client: Client, mut request: Request<JoinRequest>| {
-            cluster.sign(request.metadata_mut());
+            cluster.write_metadata(request.metadata_mut());
             async move { client.join(request).await }
         };
         self.call(JoinRequest {}, within, send).await
@@ -130,9 +133,9 @@ impl GrpcPeerLink {
         Ok(response.map_err(|_| Status::deadline_exceeded(format!("no response within {within:?}")))??.into_inner())
     }
 
-    fn signed<T>(&self, message: T) -> Request<T> {
+    fn request_with_identity<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
-        self.identity.sign(request.metadata_mut(), self.node_id);
+        self.identity.write_metadata(request.metadata_mut(), self.node_id);
         request
     }
 
@@ -147,18 +150,18 @@ impl GrpcPeerLink {
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let client = self.urgent.clone().map_err(LinkError::Unreachable)?;
-        let mut request = self.signed(request);
+        let mut request = self.request_with_identity(request);
         request.set_timeout(within);
         self.calls.count(match tokio::time::timeout(within, send(client, request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
-            Ok(Err(status)) => Err(self.failed(&status)),
+            Ok(Err(status)) => Err(self.on_failure(&status)),
             Err(_) => Err(LinkError::NoAnswer(format!("timed out after {within:?}"))),
         })
     }
 
     /// Converts the status of a failed call, and applies any ban of this node that it carries.
-    fn failed(&self, status: &Status) -> LinkError {
-        self.identity.heed(status);
+    fn on_failure(&self, status: &Status) -> LinkError {
+        self.identity.ban_if_rejected(status);
         link_error(status)
     }
 }
@@ -206,35 +209,35 @@ fn link_error(status: &Status) -> LinkError {
 
 /// Request that is awaiting its response.
 #[derive(Debug, Clone, Copy)]
-struct Sent {
+struct PendingAppend {
     at: Instant,
     /// The peer has to write entries to disk.
     has_entries: bool,
 }
 
 /// Requests in flight, oldest first.
-type Due = Arc<Mutex<VecDeque<Sent>>>;
+type PendingAppends = Arc<Mutex<VecDeque<PendingAppend>>>;
 
 /// Request stream that records when each request is handed to the connection.
-struct Timed {
+struct TimedRequests {
     requests: BoxStream<'static, AppendRequest>,
-    pending: Due,
+    pending: PendingAppends,
 }
 
-impl Stream for Timed {
+impl Stream for TimedRequests {
     type Item = AppendRequest;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<AppendRequest>> {
         let next = ready!(self.requests.poll_next_unpin(context));
         if let Some(request) = &next {
-            let sent = Sent { at: Instant::now(), has_entries: !request.entries.is_empty() };
+            let sent = PendingAppend { at: Instant::now(), has_entries: !request.entries.is_empty() };
             self.pending.lock().push_back(sent);
         }
         Poll::Ready(next)
     }
 }
 
-fn oldest(pending: &Due) -> Option<Instant> {
+fn oldest(pending: &PendingAppends) -> Option<Instant> {
     pending.lock().front().map(|sent| sent.at)
 }
 
@@ -247,12 +250,12 @@ impl PeerLink for GrpcPeerLink {
         timeout: Duration,
     ) -> Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError> {
         let mut client = self.urgent.clone().map_err(LinkError::Unreachable)?;
-        let pending = Due::default();
-        let request = self.signed(Timed { requests, pending: pending.clone() });
+        let pending = PendingAppends::default();
+        let request = self.request_with_identity(TimedRequests { requests, pending: pending.clone() });
         let opened = tokio::time::timeout(timeout, client.append(request)).await;
         let responses = match opened {
             Ok(Ok(response)) => response.into_inner(),
-            Ok(Err(status)) => return self.calls.count(Err(self.failed(&status))),
+            Ok(Err(status)) => return self.calls.count(Err(self.on_failure(&status))),
             Err(_) => return self.calls.count(Err(LinkError::NoAnswer(format!("timed out after {timeout:?}")))),
         };
         let calls = self.calls.clone();
@@ -260,7 +263,7 @@ impl PeerLink for GrpcPeerLink {
             let (pending, calls) = (pending.clone(), calls.clone());
             async move {
                 let mut responses = responses?;
-                let response = calls.count(next_answer(&mut responses, &pending, timeout, &calls).await?);
+                let response = calls.count(next_response(&mut responses, &pending, timeout, &calls).await?);
                 let rest = response.is_ok().then_some(responses);
                 Some((response, rest))
             }
@@ -293,13 +296,13 @@ impl PeerLink for GrpcPeerLink {
             std::future::ready(chunk.map(|chunk| SnapshotRequest { part: Some(Part::Chunk(chunk)) }))
         });
         let parts = stream::iter([SnapshotRequest { part: Some(Part::Header(header)) }]).chain(chunks);
-        let sent = tokio::time::timeout(within, client.install_snapshot(self.signed(parts))).await;
+        let sent = tokio::time::timeout(within, client.install_snapshot(self.request_with_identity(parts))).await;
         if let Some(error) = unread.lock().take() {
             return Err(error.into());
         }
         Ok(self.calls.count(match sent {
             Ok(Ok(response)) => Ok(response.into_inner()),
-            Ok(Err(status)) => Err(self.failed(&status)),
+            Ok(Err(status)) => Err(self.on_failure(&status)),
             Err(_) => Err(LinkError::NoAnswer(format!("timed out after {within:?}"))),
         })?)
     }
@@ -327,9 +330,9 @@ impl PeerLink for GrpcPeerLink {
 
 /// Returns the next response, or `None` at the end of the stream. Silence is not a failure while no
 /// request is in flight.
-async fn next_answer(
+async fn next_response(
     responses: &mut Streaming<AppendResponse>,
-    pending: &Due,
+    pending: &PendingAppends,
     within: Duration,
     calls: &PeerCalls,
 ) -> Option<Result<AppendResponse, LinkError>> {

@@ -5,8 +5,8 @@ use tokio::time::sleep;
 use tonic::Status;
 use tonic_types::StatusExt;
 
-use super::client::{Dial, GrpcPeerLink};
-use super::identity::{Ban, ClusterIdentity, copied};
+use super::client::{DialOverrides, GrpcPeerLink};
+use super::identity::{Ban, ClusterIdentity, disk_copied_message};
 use crate::consensus::LinkError;
 use crate::limits;
 use crate::proto::raft::{AdmitRequest, Admitted, JoinToken, admit_response};
@@ -14,9 +14,12 @@ use crate::storage::LedgerMeta;
 use crate::storage::data_dir::NodeIdentity;
 use crate::transport::errors::{Effect, Reason};
 
+#[doc(hidden)]
+pub use crate::aliases::transport_peers_contact::*;
+
 /// Addresses at which a new node can be reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReachedAt {
+pub struct AdvertisedAddresses {
     pub peer: String,
     pub client: String,
 }
@@ -26,7 +29,7 @@ pub struct ReachedAt {
 ///
 /// # Errors
 /// A member's permanent refusal.
-pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) -> Result<Admitted, String> {
+pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedAddresses) -> Result<Admitted, String> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
         secret: token.secret.clone(),
@@ -56,7 +59,7 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) 
                     of_another.push(address);
                     status.message().to_owned()
                 }
-                Err(status) if is_for_good(&status) => return Err(format!("{address}: {}", status.message())),
+                Err(status) if is_permanent(&status) => return Err(format!("{address}: {}", status.message())),
                 Err(status) => status.message().to_owned(),
             };
             let told = format!("{address}: {told}");
@@ -68,7 +71,7 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) 
         if token.peer_addresses.iter().all(|address| of_another.contains(&address)) {
             return Err(said);
         }
-        sleep(limits::JOIN_RETRY_PAUSE).await;
+        sleep(limits::JOIN_RETRY_DELAY).await;
     }
 }
 
@@ -76,7 +79,7 @@ fn reason_of(status: &Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-fn is_for_good(status: &Status) -> bool {
+fn is_permanent(status: &Status) -> bool {
     let reason = reason_of(status);
     let passes = [Reason::ChangeInProgress, Reason::MembersFull];
     let known = Reason::ALL.iter().find(|known| known.name() == reason);
@@ -89,16 +92,21 @@ fn is_for_good(status: &Status) -> bool {
 ///
 /// # Errors
 /// Describes the problem and the remedy.
-pub async fn check_disk(identity: &ClusterIdentity, at: &str, known: &LedgerMeta, named: &Named) -> Result<(), String> {
+pub async fn check_disk(
+    identity: &ClusterIdentity,
+    at: &str,
+    known: &LedgerMeta,
+    named: &ConfiguredMembers,
+) -> Result<(), String> {
     let NodeIdentity { node_id, .. } = identity.data().identity();
     let members = known.membership.as_ref().and_then(|applied| applied.membership.as_ref());
     let Some(me) = members.and_then(|members| members.nodes.iter().find(|member| member.node_id == node_id)) else {
         return Ok(());
     };
     if me.peer_address != at {
-        return Err(match named.tell_of_another_cluster(identity).await {
-            Told::Another(message) => message,
-            Told::Ours | Told::Nothing => copied(node_id, &me.peer_address, at),
+        return Err(match named.compare_cluster(identity).await {
+            ClusterMatch::Different(message) => message,
+            ClusterMatch::Same | ClusterMatch::Unknown => disk_copied_message(node_id, &me.peer_address, at),
         });
     }
     // This process is not listening yet, so any response at this address is from another process.
@@ -114,20 +122,20 @@ pub async fn check_disk(identity: &ClusterIdentity, at: &str, known: &LedgerMeta
 
 /// The configured members, and the addresses at which to call them.
 #[derive(Debug, Clone, Default)]
-pub struct Named {
+pub struct ConfiguredMembers {
     /// Node id and peer address of each member.
     pub members: Vec<(u64, String)>,
-    pub dial: Dial,
+    pub dial: DialOverrides,
 }
 
 /// The cluster that the configured members report, compared with this node's.
-enum Told {
-    Ours,
-    Another(String),
-    Nothing,
+enum ClusterMatch {
+    Same,
+    Different(String),
+    Unknown,
 }
 
-impl Named {
+impl ConfiguredMembers {
     /// Bans this node if a configured member belongs to a different cluster from its data
     /// directory. Returns once a member has responded.
     pub async fn watch_for_foreign_disk(self, identity: ClusterIdentity) {
@@ -136,27 +144,27 @@ impl Named {
             return;
         }
         loop {
-            match self.tell_of_another_cluster(&identity).await {
-                Told::Ours => return,
-                Told::Another(message) => return identity.ban(Ban::Foreign(message)),
-                Told::Nothing => sleep(limits::JOIN_RETRY_PAUSE).await,
+            match self.compare_cluster(&identity).await {
+                ClusterMatch::Same => return,
+                ClusterMatch::Different(message) => return identity.ban(Ban::Foreign(message)),
+                ClusterMatch::Unknown => sleep(limits::JOIN_RETRY_DELAY).await,
             }
         }
     }
 
-    async fn tell_of_another_cluster(&self, identity: &ClusterIdentity) -> Told {
+    async fn compare_cluster(&self, identity: &ClusterIdentity) -> ClusterMatch {
         let ours = identity.data().identity();
         if ours.cluster_id.is_empty() {
-            return Told::Nothing;
+            return ClusterMatch::Unknown;
         }
         for (node_id, address) in self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id) {
             let link = GrpcPeerLink::new(identity, *node_id, self.dial.address(*node_id, address));
             let Ok(told) = link.identify(limits::PEER_CONNECT_TIMEOUT).await else { continue };
             if told.cluster_id == ours.cluster_id {
-                return Told::Ours;
+                return ClusterMatch::Same;
             }
             if told.made {
-                return Told::Another(format!(
+                return ClusterMatch::Different(format!(
                     "the data directory {} belongs to cluster {} ({}), but the configured node {node_id} at {address} belongs \
                      to cluster {} ({}): give this node its own directory; to add a node, give it an empty one, create a token \
                      with `stampede member add`, and start it with `stampede node --join TOKEN`",
@@ -168,6 +176,6 @@ impl Named {
                 ));
             }
         }
-        Told::Nothing
+        ClusterMatch::Unknown
     }
 }

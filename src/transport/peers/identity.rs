@@ -59,7 +59,7 @@ impl fmt::Display for Cluster {
 
 impl Cluster {
     /// Writes the cluster into a call's metadata, replacing any that is there.
-    pub(super) fn sign(&self, metadata: &mut MetadataMap) {
+    pub(super) fn write_metadata(&self, metadata: &mut MetadataMap) {
         put(metadata, CLUSTER_ID, &self.id);
         put(metadata, CLUSTER_NAME, &self.name);
     }
@@ -110,7 +110,7 @@ impl ClusterIdentity {
     }
 
     /// Bans this node if a member's response says so.
-    pub(super) fn heed(&self, status: &Status) {
+    pub(super) fn ban_if_rejected(&self, status: &Status) {
         let reason = status.get_details_error_info().filter(|info| info.domain == ERROR_DOMAIN).map(|info| info.reason);
         let message = status.message().to_owned();
         let ban = match reason.as_deref() {
@@ -131,9 +131,9 @@ impl ClusterIdentity {
     }
 
     /// Writes this node's identity into the metadata of a call to node `to`.
-    pub(super) fn sign(&self, metadata: &mut MetadataMap, to: u64) {
+    pub(super) fn write_metadata(&self, metadata: &mut MetadataMap, to: u64) {
         let NodeIdentity { node_id, cluster_id, cluster_name, .. } = self.data.identity();
-        Cluster { id: cluster_id, name: cluster_name }.sign(metadata);
+        Cluster { id: cluster_id, name: cluster_name }.write_metadata(metadata);
         put(metadata, NODE_ID, &node_id.to_string());
         put(metadata, TO_NODE_ID, &to.to_string());
         if !self.peer_address.is_empty() {
@@ -146,14 +146,16 @@ impl ClusterIdentity {
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
-    pub(crate) fn tell(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
-        let caller = Caller::of(metadata);
+    pub(crate) fn identify(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
+        let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
-        let admitted = is_another(&caller, &ours).and_then(|()| is_for(&caller, &ours)).and_then(|()| self.is_member(&caller));
+        let admitted = check_not_self(&caller, &ours)
+            .and_then(|()| check_recipient(&caller, &ours))
+            .and_then(|()| self.check_configured(&caller));
         admitted.inspect_err(|failure| self.log(failure)).map(|()| ours)
     }
 
-    fn is_member(&self, caller: &Caller<'_>) -> Result<(), Failure> {
+    fn check_configured(&self, caller: &Caller<'_>) -> Result<(), Failure> {
         if self.members.contains(&caller.node_id) {
             return Ok(());
         }
@@ -173,11 +175,11 @@ impl ClusterIdentity {
     /// # Errors
     /// `OTHER_CLUSTER`, naming both clusters, `PEER_REFUSED`, `MEMBER_REMOVED` or `DISK_COPIED`.
     pub(crate) fn admit(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
-        let caller = Caller::of(metadata);
+        let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
-        check(&caller, &ours)
-            .and_then(|()| if ours.cluster_id.is_empty() { Err(homeless(&caller, &ours)) } else { Ok(()) })
-            .and_then(|()| standing(&caller, &ours, known))
+        check_caller(&caller, &ours)
+            .and_then(|()| if ours.cluster_id.is_empty() { Err(no_cluster_failure(&caller, &ours)) } else { Ok(()) })
+            .and_then(|()| check_membership(&caller, &ours, known))
             .inspect_err(|failure| self.log(failure))
     }
 
@@ -191,9 +193,9 @@ impl ClusterIdentity {
         metadata: &MetadataMap,
         stop_for: impl FnOnce(StorageError) -> Failure,
     ) -> Result<(), Failure> {
-        let caller = Caller::of(metadata);
+        let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
-        check(&caller, &ours).and_then(|()| self.is_member(&caller)).inspect_err(|failure| self.log(failure))?;
+        check_caller(&caller, &ours).and_then(|()| self.check_configured(&caller)).inspect_err(|failure| self.log(failure))?;
         let cluster = Cluster { id: caller.cluster_id.to_owned(), name: caller.cluster_name.to_owned() };
         let adopted = self.adopt(cluster).await;
         adopted.map_err(|error| match error {
@@ -223,7 +225,7 @@ impl ClusterIdentity {
 }
 
 impl<'a> Caller<'a> {
-    fn of(metadata: &'a MetadataMap) -> Self {
+    fn from_metadata(metadata: &'a MetadataMap) -> Self {
         let text = |key: &'static str| metadata.get(key).and_then(|value| value.to_str().ok()).unwrap_or("");
         Self {
             cluster_id: text(CLUSTER_ID),
@@ -238,9 +240,9 @@ impl<'a> Caller<'a> {
 
 /// Checks that the call is meant for this node, and comes from another node of a cluster that this
 /// node belongs to or could join.
-fn check(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
+fn check_caller(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     let refuse = |message| Err(Failure::new(Reason::OtherCluster, message));
-    is_another(caller, ours)?;
+    check_not_self(caller, ours)?;
     if caller.cluster_id.is_empty() {
         return refuse(format!("node {} does not belong to a cluster yet", caller.node_id));
     }
@@ -250,10 +252,10 @@ fn check(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
             caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.cluster_id, ours.cluster_name
         ));
     }
-    is_for(caller, ours)
+    check_recipient(caller, ours)
 }
 
-fn is_another(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
+fn check_not_self(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     if caller.node_id != ours.node_id {
         return Ok(());
     }
@@ -261,7 +263,7 @@ fn is_another(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     Err(Failure::new(Reason::SameNode, message))
 }
 
-fn is_for(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
+fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     if caller.to_node_id == ours.node_id {
         return Ok(());
     }
@@ -273,7 +275,7 @@ fn is_for(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
 }
 
 /// Checks that the caller has not been removed, and that it has the address recorded in the log.
-fn standing(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
+fn check_membership(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
     let membership = known.membership.as_ref();
     if known.cluster.was_removed(caller.node_id, membership) {
         let message = format!(
@@ -287,14 +289,15 @@ fn standing(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Res
     let member = members.iter().find(|member| member.node_id == caller.node_id);
     match member.filter(|member| !caller.peer_address.is_empty() && member.peer_address != caller.peer_address) {
         None => Ok(()),
-        Some(member) => {
-            Err(Failure::new(Reason::DiskCopied, copied(caller.node_id, &member.peer_address, caller.peer_address)))
-        }
+        Some(member) => Err(Failure::new(
+            Reason::DiskCopied,
+            disk_copied_message(caller.node_id, &member.peer_address, caller.peer_address),
+        )),
     }
 }
 
 /// Error message for a node that is a member at `known` but claims to be at `claimed`.
-pub(super) fn copied(node_id: u64, known: &str, claimed: &str) -> String {
+pub(super) fn disk_copied_message(node_id: u64, known: &str, claimed: &str) -> String {
     format!(
         "node {node_id} is a member at {known}, not at {claimed}: this disk is a copy of that node's, and two nodes with one id \
          could vote twice: stop this one; to add a node, empty its data directory, create a token with `stampede member add`, \
@@ -302,7 +305,7 @@ pub(super) fn copied(node_id: u64, known: &str, claimed: &str) -> String {
     )
 }
 
-fn homeless(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
+fn no_cluster_failure(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
     let message = format!(
         "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was emptied, or it was not running \
          when the cluster was created; it must not vote under an id that may have voted before: run `stampede member replace \

@@ -50,8 +50,8 @@ pub(in crate::transport) async fn choose_cluster(
 
 async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u64, Cluster), Failure> {
     let MemberNode { node_id, peer_address, .. } = member;
-    let response = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_WITHIN).await;
-    let response = response.map_err(|error| Failure::new(Reason::MembersInvalid, untaken(member, error)))?;
+    let response = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_TIMEOUT).await;
+    let response = response.map_err(|error| Failure::new(Reason::MembersInvalid, failure_message(member, error)))?;
     let cluster = Cluster { id: response.cluster_id, name: response.cluster_name };
     if response.made {
         let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
@@ -82,16 +82,16 @@ pub(in crate::transport) async fn join_members(
             }
         } else {
             let link = GrpcPeerLink::new(identity, member.node_id, &member.peer_address);
-            link.join(cluster, limits::JOIN_WITHIN).await.map(drop)
+            link.join(cluster, limits::JOIN_TIMEOUT).await.map(drop)
         };
-        joined.map_err(|error| Failure::new(reason(joined_count, &error), untaken(member, error)))?;
+        joined.map_err(|error| Failure::new(failure_reason(joined_count, &error), failure_message(member, error)))?;
     }
     Ok(())
 }
 
 /// Chooses the reason for a member that failed to join after `joined_count` others did. Its effect
 /// is unknown whenever any member may have joined.
-fn reason(joined_count: usize, error: &LinkError) -> Reason {
+fn failure_reason(joined_count: usize, error: &LinkError) -> Reason {
     match (joined_count, error) {
         // It belonged to no other cluster a moment ago, so another call won the race.
         (0, LinkError::Refused(_)) => Reason::AlreadyInitialized,
@@ -100,7 +100,7 @@ fn reason(joined_count: usize, error: &LinkError) -> Reason {
     }
 }
 
-fn untaken(member: &MemberNode, error: LinkError) -> String {
+fn failure_message(member: &MemberNode, error: LinkError) -> String {
     let MemberNode { node_id, peer_address, .. } = member;
     match error {
         LinkError::Refused(why) => format!("member {node_id} at {peer_address} refused to join: {why}"),
@@ -130,7 +130,7 @@ mod tests {
             (2, no_answer(), Reason::InitIncomplete, Effect::Unknown),
         ];
         for (joined_count, error, expected, effect) in table {
-            let reason = reason(joined_count, &error);
+            let reason = failure_reason(joined_count, &error);
             assert_eq!((reason, reason.effect()), (expected, effect), "{error} after {joined_count}");
         }
     }

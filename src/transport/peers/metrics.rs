@@ -10,9 +10,9 @@ use crate::counters::{Counter, Latencies};
 
 /// Metrics of every peer that this node has called.
 #[derive(Debug, Default)]
-pub struct PeerFigures(Mutex<BTreeMap<u64, Arc<PeerCalls>>>);
+pub struct PeerMetrics(Mutex<BTreeMap<u64, Arc<PeerCalls>>>);
 
-impl PeerFigures {
+impl PeerMetrics {
     #[must_use]
     pub fn of(&self, node_id: u64) -> Arc<PeerCalls> {
         self.0.lock().entry(node_id).or_default().clone()

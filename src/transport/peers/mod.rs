@@ -13,10 +13,10 @@ mod join;
 mod metrics;
 pub mod token;
 
-pub use client::{Dial, GrpcPeerLink, GrpcPeers};
+pub use client::{DialOverrides, GrpcPeerLink, GrpcPeers};
 pub use identity::{Ban, ClusterIdentity};
 pub(super) use join::{choose_cluster, join_members};
-pub use metrics::PeerFigures;
+pub use metrics::PeerMetrics;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_peers::*;

@@ -16,24 +16,24 @@ const HEADER: &str = "grpc-timeout";
 
 /// Returns the part of the call's timeout that the node may use.
 #[must_use]
-pub fn within(metadata: &MetadataMap) -> Duration {
-    let Some(asked) = asked(metadata) else { return limits::CALL_DEADLINE_DEFAULT };
+pub fn budget(metadata: &MetadataMap) -> Duration {
+    let Some(asked) = requested(metadata) else { return limits::CALL_DEADLINE_DEFAULT };
     let asked = asked.min(limits::CALL_DEADLINE_MAX);
     asked.saturating_sub(limits::CALL_DEADLINE_RESERVE.min(asked / 8))
 }
 
 /// Returns the client's timeout, if it set a valid one.
 #[must_use]
-pub fn asked(metadata: &MetadataMap) -> Option<Duration> {
-    asked_in(metadata.as_ref())
+pub fn requested(metadata: &MetadataMap) -> Option<Duration> {
+    requested_in(metadata.as_ref())
 }
 
 /// Returns how long to wait for the request body. The call's own time starts once it has been read.
-pub(crate) fn of_body(headers: &HeaderMap) -> Duration {
-    asked_in(headers).map_or(limits::CALL_BODY_WITHIN, |asked| asked.min(limits::CALL_BODY_WITHIN))
+pub(crate) fn body_timeout(headers: &HeaderMap) -> Duration {
+    requested_in(headers).map_or(limits::CALL_BODY_TIMEOUT, |asked| asked.min(limits::CALL_BODY_TIMEOUT))
 }
 
-fn asked_in(headers: &HeaderMap) -> Option<Duration> {
+fn requested_in(headers: &HeaderMap) -> Option<Duration> {
     parse(headers.get(HEADER)?.to_str().ok()?)
 }
 
@@ -79,7 +79,7 @@ mod tests {
             if let Some(header) = header {
                 metadata.insert(HEADER, header.parse().unwrap());
             }
-            assert_eq!(within(&metadata), expected, "{header:?}");
+            assert_eq!(budget(&metadata), expected, "{header:?}");
         }
     }
 }

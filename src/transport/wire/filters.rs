@@ -35,13 +35,13 @@ impl Period {
     }
 }
 
-fn is_among<T: PartialEq>(wanted: &[T], one: T) -> bool {
+fn matches_any<T: PartialEq>(wanted: &[T], one: T) -> bool {
     wanted.is_empty() || wanted.contains(&one)
 }
 
 impl OrderFilter {
-    pub(crate) fn wants(&self, order: &Order) -> bool {
-        is_among(&self.states, wire::order_state(&order.state))
+    pub(crate) fn matches(&self, order: &Order) -> bool {
+        matches_any(&self.states, wire::order_state(&order.state))
             && self.account.as_ref().is_none_or(|account| *account == order.account)
             && self.placed.holds(order.placed_at)
     }
@@ -50,20 +50,20 @@ impl OrderFilter {
 impl PaymentFilter {
     /// Returns the payment and its refund, if any, when the payment matches. Conditions that need
     /// no look-up are checked first.
-    pub(crate) fn pick<V: LedgerView>(
+    pub(crate) fn select<V: LedgerView>(
         &self,
         view: &V,
         payment: Payment,
     ) -> Result<Option<(Payment, Option<Refund>)>, V::Error> {
         let is_of_gateway = self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
-        if !is_of_gateway || !self.recorded.holds(payment.recorded_at) || !self.is_of_account(view, &payment)? {
+        if !is_of_gateway || !self.recorded.holds(payment.recorded_at) || !self.matches_account(view, &payment)? {
             return Ok(None);
         }
         let refund = view.refund(&payment.name)?;
-        Ok(is_among(&self.states, wire::payment_state(refund.as_ref())).then_some((payment, refund)))
+        Ok(matches_any(&self.states, wire::payment_state(refund.as_ref())).then_some((payment, refund)))
     }
 
-    fn is_of_account<V: LedgerView>(&self, view: &V, payment: &Payment) -> Result<bool, V::Error> {
+    fn matches_account<V: LedgerView>(&self, view: &V, payment: &Payment) -> Result<bool, V::Error> {
         let Some(account) = &self.account else { return Ok(true) };
         Ok(view.order(payment.order)?.is_some_and(|order| order.account == *account))
     }

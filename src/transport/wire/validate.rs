@@ -30,7 +30,7 @@ pub struct BadField {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Limit {
     Value(InvalidValue),
-    Words(&'static str),
+    Text(&'static str),
 }
 
 impl BadField {
@@ -40,7 +40,7 @@ impl BadField {
         let field = format!("{path}{}", self.field);
         match self.limit {
             Limit::Value(limit) => Failure::invalid(field, limit),
-            Limit::Words(limit) => Failure::invalid(field, limit),
+            Limit::Text(limit) => Failure::invalid(field, limit),
         }
     }
 }
@@ -96,7 +96,7 @@ pub fn stamp_document(request: &v1::StampDocumentRequest) -> Result<Command, Bad
 }
 
 /// Parses the optional document digest of a verification request.
-pub fn asked_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
+pub fn optional_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
     if bytes.is_empty() {
         return Ok(None);
     }
@@ -113,7 +113,7 @@ pub fn order_id(text: &str) -> Result<OrderId, BadField> {
 }
 
 fn new_order_id(text: &str) -> Result<OrderId, BadField> {
-    let limit = Limit::Words("must not be a UUID of version 8: those are reserved for orders of other systems");
+    let limit = Limit::Text("must not be a UUID of version 8: those are reserved for orders of other systems");
     let order = order_id(text)?;
     if is_reserved_order_id(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
 }
@@ -124,7 +124,7 @@ fn new_account_id(text: &str) -> Result<AccountId, BadField> {
     /// Phone numbers have at least 10 digits, and identity and tax numbers have 16. Longer ids are
     /// not personal numbers, and a UUID may have no letters either.
     const PERSONAL_DIGITS: RangeInclusive<usize> = 10..=16;
-    let limit = Limit::Words(
+    let limit = Limit::Text(
         "must not be 10 to 16 digits without a letter: that may be a phone or identity number (if it is not, prefix it with a letter)",
     );
     let account = AccountId::new(text).field("account_id")?;
@@ -144,7 +144,7 @@ pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
     match v1::ReadConsistency::try_from(wire) {
         Ok(v1::ReadConsistency::Unspecified | v1::ReadConsistency::Linearizable) => Ok(Consistency::Linearizable),
         Ok(v1::ReadConsistency::Stale) => Ok(Consistency::Stale),
-        Err(_) => Err(BadField { field: "consistency", limit: Limit::Words("must be one of the values of ReadConsistency") }),
+        Err(_) => Err(BadField { field: "consistency", limit: Limit::Text("must be one of the values of ReadConsistency") }),
     }
 }
 
@@ -204,7 +204,7 @@ pub fn page_size(asked: u32) -> Result<usize, BadField> {
 }
 
 /// Treats an empty string as absent.
-fn asked<T>(text: &str, parse: impl Fn(&str) -> Result<T, InvalidValue>) -> Result<Option<T>, InvalidValue> {
+fn optional<T>(text: &str, parse: impl Fn(&str) -> Result<T, InvalidValue>) -> Result<Option<T>, InvalidValue> {
     if text.is_empty() { Ok(None) } else { parse(text).map(Some) }
 }
 
@@ -213,18 +213,18 @@ fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, Bad
     let bound = |ms, unset, field| match u64::try_from(ms) {
         Ok(0) => Ok(LedgerTime(unset)),
         Ok(ms) => Ok(LedgerTime(ms)),
-        Err(_) => Err(BadField { field, limit: Limit::Words("must be 0 or a Unix time in milliseconds") }),
+        Err(_) => Err(BadField { field, limit: Limit::Text("must be 0 or a Unix time in milliseconds") }),
     };
     let period = Period { from: bound(from, 0, names[0])?, until: bound(until, u64::MAX, names[1])? };
     if period.from >= period.until {
-        return Err(BadField { field: names[1], limit: Limit::Words("must be later than the start of the period") });
+        return Err(BadField { field: names[1], limit: Limit::Text("must be later than the start of the period") });
     }
     Ok(period)
 }
 
 /// Parses a filter's states. Duplicates are rejected, which bounds the filter's length.
 fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'static str) -> Result<Vec<T>, BadField> {
-    let bad = |words| BadField { field: "states", limit: Limit::Words(words) };
+    let bad = |words| BadField { field: "states", limit: Limit::Text(words) };
     let mut states = Vec::new();
     for state in asked {
         // 0 is UNSPECIFIED, which is also the default.
@@ -240,7 +240,7 @@ fn states<T: TryFrom<i32> + Default + PartialEq>(asked: &[i32], allowed: &'stati
 pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, BadField> {
     Ok(OrderFilter {
         states: states(&request.states, "must be OrderState values other than UNSPECIFIED")?,
-        account: asked(&request.account_id, AccountId::new).field("account_id")?,
+        account: optional(&request.account_id, AccountId::new).field("account_id")?,
         placed: period(request.placed_from_ms, request.placed_until_ms, ["placed_from_ms", "placed_until_ms"])?,
     })
 }
@@ -248,8 +248,8 @@ pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, B
 pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFilter, BadField> {
     Ok(PaymentFilter {
         states: states(&request.states, "must be PaymentState values other than UNSPECIFIED")?,
-        gateway: asked(&request.gateway, Gateway::new).field("gateway")?,
-        account: asked(&request.account_id, AccountId::new).field("account_id")?,
+        gateway: optional(&request.gateway, Gateway::new).field("gateway")?,
+        account: optional(&request.account_id, AccountId::new).field("account_id")?,
         recorded: period(request.recorded_from_ms, request.recorded_until_ms, ["recorded_from_ms", "recorded_until_ms"])?,
     })
 }
@@ -262,7 +262,7 @@ pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
     let place = token
         .split_once('.')
         .and_then(|(log_index, offset)| Some(Place { log_index: log_index.parse().ok()?, offset: offset.parse().ok()? }));
-    let limit = Limit::Words("must be empty or a next_page_token");
+    let limit = Limit::Text("must be empty or a next_page_token");
     place.map(Some).ok_or(BadField { field: "page_token", limit })
 }
 
@@ -284,17 +284,17 @@ pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
 
 /// # Errors
 /// `INVALID_FIELD` if the duration is out of range.
-pub fn log_filter_for(for_ms: i64) -> Result<Duration, Failure> {
-    within("for_ms", for_ms, Duration::from_secs(1), limits::LOG_FILTER_FOR_MAX)
+pub fn log_filter_duration(for_ms: i64) -> Result<Duration, Failure> {
+    duration_in_range("for_ms", for_ms, Duration::from_secs(1), limits::LOG_FILTER_DURATION_MAX)
 }
 
 /// # Errors
 /// `INVALID_FIELD` if the interval is out of range.
-pub fn metrics_apart(metrics_apart_ms: i64) -> Result<Duration, Failure> {
-    within("metrics_apart_ms", metrics_apart_ms, Duration::ZERO, limits::DEBUG_METRICS_APART_MAX)
+pub fn metrics_interval(metrics_apart_ms: i64) -> Result<Duration, Failure> {
+    duration_in_range("metrics_apart_ms", metrics_apart_ms, Duration::ZERO, limits::DEBUG_METRICS_INTERVAL_MAX)
 }
 
-fn within(field: &'static str, given_ms: i64, min: Duration, max: Duration) -> Result<Duration, Failure> {
+fn duration_in_range(field: &'static str, given_ms: i64, min: Duration, max: Duration) -> Result<Duration, Failure> {
     let given = u64::try_from(given_ms).ok().map(Duration::from_millis).filter(|given| (min..=max).contains(given));
     let bounds = (min.as_millis(), max.as_millis());
     given.ok_or_else(|| Failure::invalid(field, format_args!("must be {} to {}, is {given_ms}", bounds.0, bounds.1)))

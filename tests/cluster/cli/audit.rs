@@ -26,7 +26,7 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     };
     cluster.kill(lagging);
     place_orders(cluster.client_address(leader), 300);
-    until("the log is purged", || cluster.figure(leader, PURGED).is_some_and(|purged| purged >= 100));
+    until("the log is purged", || cluster.metric(leader, PURGED).is_some_and(|purged| purged >= 100));
     let first = cluster.stampede_at(leader, &["audit", "export", file, "-o", "json"]);
     assert!(first.status.success(), "{}", String::from_utf8_lossy(&first.stderr));
     let noted = serde_json::from_slice::<Value>(&first.stdout).unwrap()["audit_head"].clone();
@@ -55,7 +55,7 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     // though it sends no record that contradicts the file.
     let other = Cluster::running();
     let ahead = dir.path().join("ahead.jsonl");
-    let applied: u64 = other.figure(1, "stampede_raft_applied_index").unwrap();
+    let applied: u64 = other.metric(1, "stampede_raft_applied_index").unwrap();
     let lines = fs::read_to_string(file).unwrap();
     for more in [1, 2] {
         let at = lines.lines().position(|line| line.contains(&format!("\"index\":{},", applied + more))).unwrap();

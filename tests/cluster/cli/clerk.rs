@@ -13,7 +13,7 @@ fn place(cluster: &Cluster) -> String {
     placed["order_id"].as_str().unwrap().to_owned()
 }
 
-fn told(output: &Output) -> String {
+fn stderr_of(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -38,10 +38,14 @@ fn repeated_manual_payment_counts_once() {
     let from_gateway = ["order", "pay", &order, "--gateway", "midtrans", "--payment-id"];
     cluster.json(None, &[&from_gateway[..], &["p-1"]].concat());
     let slip = cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]);
-    assert!(slip.status.code() == Some(5) && told(&slip).contains("already paid by midtrans/p-1"), "{}", told(&slip));
+    assert!(slip.status.code() == Some(5) && stderr_of(&slip).contains("already paid by midtrans/p-1"), "{}", stderr_of(&slip));
     for unnamed in [&[][..], &["--gateway", "midtrans"], &["--payment-id", "p-1"]] {
         let unnamed = cluster.stampede(&[&["order", "pay", &order], unnamed].concat());
-        assert!(unnamed.status.code() == Some(2) && told(&unnamed).contains("--gateway manual"), "{}", told(&unnamed));
+        assert!(
+            unnamed.status.code() == Some(2) && stderr_of(&unnamed).contains("--gateway manual"),
+            "{}",
+            stderr_of(&unnamed)
+        );
     }
     assert_eq!(payments(&cluster), 2);
     assert_eq!(cluster.json(None, &[&from_gateway[..], &["p-2"]].concat())["outcome"], "refund_due_already_paid");
@@ -52,12 +56,16 @@ fn repeated_manual_payment_counts_once() {
     let of = |name: &str| owed[name].clone();
     assert_eq!([of("state"), of("refund_idr"), of("reason")], [json!("refund_due"), json!(10_000), json!("already_paid")]);
     let unknown = cluster.stampede(&["payment", "get", "midtrans", "p-3"]);
-    assert!(unknown.status.code() == Some(7) && told(&unknown).contains("stampede payment list"), "{}", told(&unknown));
+    assert!(
+        unknown.status.code() == Some(7) && stderr_of(&unknown).contains("stampede payment list"),
+        "{}",
+        stderr_of(&unknown)
+    );
 
     let due = cluster.stampede(&["refund", "list"]);
     let table = String::from_utf8_lossy(&due.stdout).into_owned();
     assert!(table.contains("the order was already paid"), "{table}");
-    assert!(told(&due).contains("refunds due: 1, total Rp10,000"), "{}", told(&due));
+    assert!(stderr_of(&due).contains("refunds due: 1, total Rp10,000"), "{}", stderr_of(&due));
     let settle = ["refund", "settle", "midtrans/p-2", "--amount-idr", "10000", "--reference", "t-1"];
     cluster.json(None, &settle);
     let settled = cluster.json(None, &["payment", "get", "midtrans/p-2"]);
@@ -69,13 +77,13 @@ fn void_shows_the_loss_and_needs_confirmation() {
     let cluster = Cluster::running();
     let order = place(&cluster);
     let not_paid = cluster.stampede(&["order", "void", &order, "--yes"]);
-    assert!(not_paid.status.code() == Some(1) && told(&not_paid).contains("ORDER_NOT_ISSUED"), "{}", told(&not_paid));
+    assert!(not_paid.status.code() == Some(1) && stderr_of(&not_paid).contains("ORDER_NOT_ISSUED"), "{}", stderr_of(&not_paid));
     cluster.json(None, &["order", "pay", &order, "--gateway", "manual"]);
     let void = ["order", "void", &order];
     let unasked = cluster.stampede(&void);
-    assert_eq!(unasked.status.code(), Some(5), "{}", told(&unasked));
+    assert_eq!(unasked.status.code(), Some(5), "{}", stderr_of(&unasked));
     for expected in ["Rp7,500 (75 %)", "Rp2,500", "numbers 0 to 0 of series CPN", "--dry-run", "--yes"] {
-        assert!(told(&unasked).contains(expected), "{expected}: {}", told(&unasked));
+        assert!(stderr_of(&unasked).contains(expected), "{expected}: {}", stderr_of(&unasked));
     }
     let planned = cluster.json(None, &[&void[..], &["--dry-run"]].concat());
     assert_eq!((&planned["refund_idr"], &planned["kept_idr"]), (&json!(7_500), &json!(2_500)));
@@ -116,16 +124,16 @@ fn long_list_is_complete_and_tolerates_a_closed_pipe() {
     assert_eq!(cluster.json(None, &["order", "list"]).as_array().unwrap().len(), ORDERS);
     let listed = cluster.stampede(&["order", "list"]);
     assert_eq!(String::from_utf8_lossy(&listed.stdout).lines().count(), ORDERS + 1, "and a header");
-    assert!(told(&listed).contains("2500 orders") && !told(&listed).contains("more"), "{}", told(&listed));
+    assert!(stderr_of(&listed).contains("2500 orders") && !stderr_of(&listed).contains("more"), "{}", stderr_of(&listed));
     let limited = cluster.stampede(&["order", "list", "--limit", "1500", "-o", "yaml"]);
     let orders = String::from_utf8_lossy(&limited.stdout).lines().filter(|line| line.starts_with("- ")).count();
-    assert!(orders == 1_500 && told(&limited).contains("; there are more"), "{orders}: {}", told(&limited));
+    assert!(orders == 1_500 && stderr_of(&limited).contains("; there are more"), "{orders}: {}", stderr_of(&limited));
 
     for format in ["table", "json", "yaml"] {
         let piped = "\"$0\" order list -o \"$1\" --admin \"$2\" | head -n 3; exit ${PIPESTATUS[0]}";
         let program = env!("CARGO_BIN_EXE_stampede");
         let head = Command::new("bash").args(["-c", piped, program, format, &cluster.admin_address(1)]).output().unwrap();
-        assert_eq!((head.status.code(), told(&head).as_str()), (Some(0), ""), "{format}");
+        assert_eq!((head.status.code(), stderr_of(&head).as_str()), (Some(0), ""), "{format}");
         assert_eq!(String::from_utf8_lossy(&head.stdout).lines().count(), 3, "{format}");
     }
     let events = cluster.stampede(&["events", "--limit", "700"]);
@@ -156,8 +164,8 @@ fn events_resume_only_in_the_same_history() {
     // Use the hash that another cluster, or a restored one, would have at this position.
     let elsewhere = from(&all[1].replace(record, all[0].rsplit_once('.').unwrap().1));
     assert!(
-        elsewhere.status.code() == Some(12) && told(&elsewhere).contains("differs from the one that the client resumes"),
+        elsewhere.status.code() == Some(12) && stderr_of(&elsewhere).contains("differs from the one that the client resumes"),
         "{}",
-        told(&elsewhere)
+        stderr_of(&elsewhere)
     );
 }

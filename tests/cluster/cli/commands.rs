@@ -10,9 +10,9 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     let paid = cluster.json(Some(2), &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
     assert_eq!(paid["outcome"], "applied");
     assert_eq!(paid["first_number"], 0);
-    let issued = |node| cluster.figure(node, "stampede_issue_latency_seconds_count");
+    let issued = |node| cluster.metric(node, "stampede_issue_latency_seconds_count");
     assert_eq!((issued(1), issued(2)), (Some(0), Some(1)), "counted by the node that served the call");
-    let synced = cluster.figure(2, "stampede_raft_log_sync_duration_seconds_count");
+    let synced = cluster.metric(2, "stampede_raft_log_sync_duration_seconds_count");
     assert!(synced.is_some_and(|count| count > 0), "{synced:?}");
     let code = paid["codes"][0].as_str().unwrap().to_owned();
     assert_eq!(code.len(), 22);
@@ -69,7 +69,7 @@ fn write_without_quorum_times_out_with_no_effect() {
 }
 
 /// Kills all other nodes, and checks that the survivor reports no leader on every interface.
-fn is_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
+fn assert_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
     for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
         cluster.kill(node);
     }
@@ -95,7 +95,7 @@ fn leader_or_follower_without_quorum_is_not_ready() {
         let survivor = if survivor_leads { leader } else { follower };
         until("it is ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200));
         until("gRPC health reports serving", || cluster.is_serving(survivor));
-        is_not_ready_alone(&mut cluster, survivor);
+        assert_not_ready_alone(&mut cluster, survivor);
         for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
             cluster.start(node);
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use stampede::proto::admin::GetStatusRequest;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 
-use crate::harness::{Cluster, PATIENCE, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 use crate::membership::under_load;
 
 /// Starts a cluster with long election timeouts, so that the leader is stable on a busy machine.
@@ -22,7 +22,7 @@ fn lines(cluster: &Cluster, node: u64, event: &str) -> Vec<Value> {
     lines.filter(|line| line["event"] == event).collect()
 }
 
-fn told(output: &std::process::Output) -> String {
+fn stderr_of(output: &std::process::Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -99,9 +99,13 @@ fn log_level_override_applies_and_expires() {
     assert_eq!(cluster.json(None, &["log-level", "show"])[0]["filter"], "info");
 
     let refused = cluster.stampede(&["log-level", "set", "loud"]);
-    assert_eq!(refused.status.code(), Some(2), "{}", told(&refused));
+    assert_eq!(refused.status.code(), Some(2), "{}", stderr_of(&refused));
     let too_long = cluster.stampede(&["log-level", "set", "debug", "--for", "2days"]);
-    assert!(too_long.status.code() == Some(2) && told(&too_long).contains("must be 1s to 1day"), "{}", told(&too_long));
+    assert!(
+        too_long.status.code() == Some(2) && stderr_of(&too_long).contains("must be 1s to 1day"),
+        "{}",
+        stderr_of(&too_long)
+    );
 }
 
 #[test]
@@ -122,10 +126,14 @@ fn health_waits_for_recovery_or_reports_the_problem() {
     assert_eq!((degraded.status.code(), &verdict["verdict"]), (Some(11), &"degraded".into()));
     assert_eq!(cluster.stampede(&["health", "--allow-degraded"]).status.code(), Some(0));
     let late = cluster.stampede(&["health", "--wait", "--timeout", "500ms"]);
-    assert_eq!(late.status.code(), Some(8), "{}", told(&late));
-    assert!(told(&late).contains("not healthy within 500ms") && told(&late).contains("next: "), "{}", told(&late));
+    assert_eq!(late.status.code(), Some(8), "{}", stderr_of(&late));
+    assert!(
+        stderr_of(&late).contains("not healthy within 500ms") && stderr_of(&late).contains("next: "),
+        "{}",
+        stderr_of(&late)
+    );
 
-    let waiting = cluster.begin(&["health", "--wait", "--timeout", &format!("{}s", PATIENCE.as_secs())]);
+    let waiting = cluster.spawn_command(&["health", "--wait", "--timeout", &format!("{}s", WAIT_TIMEOUT.as_secs())]);
     cluster.start(gone);
     let (code, said) = waiting.wait();
     assert_eq!(code, Some(0), "{said}");
@@ -262,11 +270,11 @@ fn bundle_never_overwrites_and_needs_a_reachable_node() {
     std::fs::write(&path, "mine").unwrap();
     let path = path.to_str().unwrap();
     let refused = cluster.stampede(&["debug", "bundle", "--metrics-apart", "0s", "--file", path]);
-    assert!(refused.status.code() == Some(1) && told(&refused).contains("--file"), "{}", told(&refused));
+    assert!(refused.status.code() == Some(1) && stderr_of(&refused).contains("--file"), "{}", stderr_of(&refused));
     assert_eq!(std::fs::read_to_string(path).unwrap(), "mine");
     let nobody = crate::harness::free_port();
     let silent = cluster.stampede(&["debug", "bundle", "--admin", &format!("127.0.0.1:{nobody}")]);
-    assert_eq!(silent.status.code(), Some(3), "{}", told(&silent));
+    assert_eq!(silent.status.code(), Some(3), "{}", stderr_of(&silent));
 }
 
 /// Polls much more often than a drill does for invariant V16, so that it catches a rare race.

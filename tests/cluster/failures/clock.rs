@@ -72,7 +72,7 @@ fn set_clock(cluster: &Cluster, node: u64, ahead_ms: i64) {
 
 /// Finds the timestamps near now in a text, each with its line. They may be RFC 3339, or Unix time
 /// in seconds, milliseconds, microseconds or nanoseconds.
-fn moments(text: &str) -> Vec<(String, i64)> {
+fn timestamps(text: &str) -> Vec<(String, i64)> {
     let near = |ms: i64| (ms - machine_ms()).abs() <= NEAR_MS;
     let is_part = |c: char| c.is_ascii_digit() || matches!(c, '-' | ':' | '.' | 'T' | 'Z' | 'e' | '+');
     let mut found = Vec::new();
@@ -92,7 +92,7 @@ fn moments(text: &str) -> Vec<(String, i64)> {
 }
 
 /// Creates one of each object that has a time, and returns the node's output about them by source.
-fn business(cluster: &Cluster) -> Vec<(&'static str, String)> {
+fn exercise_node(cluster: &Cluster) -> Vec<(&'static str, String)> {
     let json = |arguments: &[&str]| cluster.json(None, arguments);
     let order = |quantity: &str| {
         let placed = json(&["order", "place", "--series", "CPN", "--quantity", quantity]);
@@ -121,7 +121,7 @@ fn business(cluster: &Cluster) -> Vec<(&'static str, String)> {
 /// one.
 fn assert_all_within(said: &[(&str, String)], expected: &Range<i64>, speakers: &[&str]) {
     for (who, text) in said {
-        let moments = moments(text);
+        let moments = timestamps(text);
         assert!(!(moments.is_empty() && speakers.contains(who)), "{who} has no timestamp: {text}");
         for (line, ms) in moments {
             let off_s = (ms - expected.start) / 1000;
@@ -141,14 +141,14 @@ fn all_reported_times_come_from_the_clock_reader() {
             set_clock(&cluster, 1, taken_back_ms);
             // The metrics include the time of the last storage sample, which must be after the
             // change.
-            let asked = |cluster: &Cluster| cluster.measure::<f64>(1, "stampede_storage_asked_timestamp_seconds");
+            let asked = |cluster: &Cluster| cluster.metric_as::<f64>(1, "stampede_storage_asked_timestamp_seconds");
             let before = asked(&cluster);
             until("the storage is asked once more", || asked(&cluster) != before);
         }
         cluster.form();
-        let mut said = business(&cluster);
+        let mut said = exercise_node(&cluster);
         if taken_back_ms != 0 {
-            leave_out_what_was_said_before(&mut said);
+            drop_earlier_output(&mut said);
         }
         let shown = AHEAD_MS + taken_back_ms;
         let expected = started_ms + shown..machine_ms() + shown + 1;
@@ -157,7 +157,7 @@ fn all_reported_times_come_from_the_clock_reader() {
 }
 
 /// Removes the process start time, and the log lines from before the clock was set.
-fn leave_out_what_was_said_before(said: &mut [(&str, String)]) {
+fn drop_earlier_output(said: &mut [(&str, String)]) {
     for (who, text) in said {
         if *who == "metrics" {
             *text = text.lines().filter(|line| !line.starts_with("process_start_time_seconds")).collect::<Vec<_>>().join("\n");
@@ -184,7 +184,7 @@ fn peers_see_shifted_clock_and_its_correction() {
     let shows = |cluster: &Cluster, seconds: f64| {
         let leader = cluster.leader();
         leader
-            .and_then(|leader| cluster.measure::<f64>(leader, OFFSET))
+            .and_then(|leader| cluster.metric_as::<f64>(leader, OFFSET))
             .is_some_and(|offset| (offset - seconds).abs() <= SLACK_S)
     };
     let hour = Duration::from_millis(AHEAD_MS.unsigned_abs()).as_secs_f64();
@@ -203,7 +203,7 @@ fn timestamps_are_found_in_every_format() {
         now * 1000,
         now - 1_000_000_000_000
     );
-    let found: Vec<i64> = moments(&text).into_iter().map(|(_, ms)| (ms - now) / 1000).collect();
+    let found: Vec<i64> = timestamps(&text).into_iter().map(|(_, ms)| (ms - now) / 1000).collect();
     assert_eq!(found, [0; 5], "{text}");
-    assert!(moments("2024-09-01T00:00:00Z 1234567890123456 0192f0c1-2345-7abc-8def-0123456789ab 20260 [1]").is_empty());
+    assert!(timestamps("2024-09-01T00:00:00Z 1234567890123456 0192f0c1-2345-7abc-8def-0123456789ab 20260 [1]").is_empty());
 }

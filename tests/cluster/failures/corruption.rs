@@ -10,7 +10,7 @@ use stampede::storage::{DataDir, LogPosition, LogRecord, LogStore, LogWrite, Roc
 use crate::harness::{Cluster, until};
 
 /// Exit code for corrupt storage.
-const DAMAGED: Option<i32> = Some(21);
+const EXIT_CORRUPT: Option<i32> = Some(21);
 
 /// Starts a single-node cluster that has applied its whole log.
 fn running_alone() -> Cluster {
@@ -50,7 +50,7 @@ fn undecodable_committed_entry_is_fatal_at_startup() {
         write(log, LogWrite::SaveCommitted(Some(next)));
     });
     cluster.start(1);
-    assert_eq!(cluster.wait(1).code(), DAMAGED, "{}", cluster.log(1));
+    assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT, "{}", cluster.log(1));
     assert_eq!(cluster.log(1).matches("\"event\":\"fatal\"").count(), 1, "also at a start: {}", cluster.log(1));
 }
 
@@ -73,7 +73,7 @@ fn undecodable_applied_entry_is_fatal_on_export() {
     });
     // The node may exit before it responds.
     assert!(exported.is_err());
-    assert_eq!(cluster.wait(1).code(), DAMAGED, "{}", cluster.log(1));
+    assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT, "{}", cluster.log(1));
 }
 
 fn runtime() -> tokio::runtime::Runtime {

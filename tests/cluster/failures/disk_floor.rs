@@ -8,7 +8,7 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 use crate::harness::{Cluster, until};
-use crate::support::own_disks::{OwnDisk, way_to_mount};
+use crate::support::own_disks::{OwnDisk, unshare_options};
 
 /// The floor, and election timeouts long enough to prevent spurious elections on a busy machine.
 const SETTINGS: [&str; 4] =
@@ -45,13 +45,13 @@ fn place(cluster: &Cluster, node: u64) -> Result<String, Status> {
 }
 
 /// Returns the error's reason if the error states that the request had no effect.
-fn not_done(status: &Status) -> Option<String> {
+fn no_effect_reason(status: &Status) -> Option<String> {
     let info = status.get_details_error_info()?;
     (info.metadata.get("effect")? == "retry").then_some(info.reason)
 }
 
-fn is_refused_for_room(placed: &Result<String, Status>) -> bool {
-    placed.as_ref().is_err_and(|status| not_done(status).as_deref() == Some("DISK_LOW"))
+fn is_rejected_as_disk_low(placed: &Result<String, Status>) -> bool {
+    placed.as_ref().is_err_and(|status| no_effect_reason(status).as_deref() == Some("DISK_LOW"))
 }
 
 /// What `status` says of one node's disk.
@@ -66,13 +66,13 @@ fn disk_of(cluster: &Cluster, node: u64) -> Value {
 
 #[test]
 fn low_majority_rejects_new_orders_and_accepts_payments() {
-    let Some(way) = way_to_mount() else { return };
+    let Some(way) = unshare_options() else { return };
     let (cluster, disks) = with_own_disks(way);
     let leader = cluster.until_leader();
     let low: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
     let unpaid: Vec<String> = low.iter().map(|node| place(&cluster, *node).unwrap()).collect();
 
-    disk(&disks, low[0]).leave(LOW_MIB);
+    disk(&disks, low[0]).fill_until_free(LOW_MIB);
     until("the first says so", || {
         cluster.http(low[0], "/readyz").is_some_and(|(code, told)| code == 503 && told.contains("[-]disk"))
     });
@@ -80,15 +80,15 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more disk, and no orders are taken");
     assert!(place(&cluster, low[0]).is_ok(), "two have room");
 
-    disk(&disks, low[1]).leave(LOW_MIB);
+    disk(&disks, low[1]).fill_until_free(LOW_MIB);
     for node in cluster.nodes() {
-        until("new orders are refused at every node", || is_refused_for_room(&place(&cluster, node)));
+        until("new orders are refused at every node", || is_rejected_as_disk_low(&place(&cluster, node)));
         let status = place(&cluster, node).unwrap_err();
         assert_eq!(status.code(), Code::ResourceExhausted);
         assert!(status.get_details_retry_info().is_some(), "it says when to come back");
-        assert_eq!(cluster.figure(node, "stampede_admission_new_orders_refused"), Some(1));
-        assert!(cluster.figure(node, "stampede_admission_disk_low_total").unwrap() > 0);
-        assert_eq!(cluster.figure(node, "stampede_storage_disk_below_floor"), Some(u64::from(node != leader)));
+        assert_eq!(cluster.metric(node, "stampede_admission_new_orders_refused"), Some(1));
+        assert!(cluster.metric(node, "stampede_admission_disk_low_total").unwrap() > 0);
+        assert_eq!(cluster.metric(node, "stampede_storage_disk_below_floor"), Some(u64::from(node != leader)));
         assert_eq!(cluster.http(node, "/readyz").unwrap().0, 200, "no other node is better: payments must find one");
     }
     let told = cluster.stampede(&["status"]);
@@ -99,11 +99,11 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
         assert_eq!(paid["codes"].as_array().map(Vec::len), Some(1), "{paid}");
     }
 
-    disk(&disks, low[0]).make_room();
+    disk(&disks, low[0]).free_space();
     for node in cluster.nodes() {
         until("orders are taken again", || place(&cluster, node).is_ok());
     }
-    disk(&disks, low[1]).make_room();
+    disk(&disks, low[1]).free_space();
     for node in cluster.nodes() {
         until("all are ready", || cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200));
     }
@@ -116,14 +116,14 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
 
 #[test]
 fn leader_with_low_disk_transfers_leadership() {
-    let Some(way) = way_to_mount() else { return };
+    let Some(way) = unshare_options() else { return };
     let (cluster, disks) = with_own_disks(way);
     let low = cluster.until_leader();
     let mut placed = Vec::new();
-    disk(&disks, low).leave(LOW_MIB);
+    disk(&disks, low).fill_until_free(LOW_MIB);
     until("it hands over", || {
         placed.extend(cluster.nodes().into_iter().filter_map(|node| place(&cluster, node).ok()));
-        cluster.figure(low, "stampede_raft_disk_low_step_downs_total").is_some_and(|handed_over| handed_over > 0)
+        cluster.metric(low, "stampede_raft_disk_low_step_downs_total").is_some_and(|handed_over| handed_over > 0)
     });
     until("another leads", || cluster.leader().is_some_and(|leader| leader != low));
     assert!(cluster.log(low).contains("\"event\":\"disk_low_hand_over\""), "it says why");
@@ -138,7 +138,7 @@ fn leader_with_low_disk_transfers_leadership() {
     for order in &placed {
         assert_eq!(cluster.json(None, &["order", "get", order])["state"], "awaiting_payment");
     }
-    disk(&disks, low).make_room();
+    disk(&disks, low).free_space();
     until("it is ready", || cluster.http(low, "/readyz").is_some_and(|(code, _)| code == 200));
     until("all hold the same", || cluster.same_digest());
 }

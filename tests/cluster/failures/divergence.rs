@@ -57,7 +57,7 @@ fn diverged_node_is_identified_and_stops_serving() {
         String::from_utf8_lossy(&refused.stderr).contains("ledger")
     });
     for node in cluster.nodes() {
-        let named = |of: u64| cluster.figure(node, &format!("stampede_ledger_differs{{node=\"{of}\"}}"));
+        let named = |of: u64| cluster.metric(node, &format!("stampede_ledger_differs{{node=\"{of}\"}}"));
         until("every node knows which", || cluster.nodes().into_iter().all(|of| named(of) == Some(u64::from(of == odd))));
         if node != odd {
             assert_eq!(cluster.http(node, "/readyz").unwrap().0, 200);

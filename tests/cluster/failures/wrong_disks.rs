@@ -26,14 +26,14 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     let mut cluster = Cluster::running();
     let lost = a_follower(&cluster);
     cluster.kill(lost);
-    cluster.empty_disk(lost);
+    cluster.wipe_disk(lost);
     cluster.start(lost);
     let next = format!("stampede member replace {lost} --with");
     until("it is told what to do", || cluster.log(lost).contains(&next));
     cluster.kill(lost);
 
     let address = cluster.peer_address(lost);
-    let begun = cluster.begin(&["member", "replace", &lost.to_string(), "--with", &address, "--confirm", "test"]);
+    let begun = cluster.spawn_command(&["member", "replace", &lost.to_string(), "--with", &address, "--confirm", "test"]);
     let token = begun.token();
     // It can present the token neither under its old id nor with the data that it wrote under that
     // id. Neither attempt uses up an id.
@@ -42,7 +42,7 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     cluster.forget_id(lost);
     cluster.start_joining(lost, &token);
     assert_eq!(cluster.wait(lost).code(), Some(22), "{}", cluster.log(lost));
-    cluster.empty_disk(lost);
+    cluster.wipe_disk(lost);
     cluster.start_joining(lost, &token);
     let (code, told) = begun.wait();
     assert_eq!(code, Some(0), "{told}");
@@ -56,7 +56,7 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     let joiner = cluster.data_dir(lost).join("JOINER");
     assert!(!joiner.exists());
     cluster.kill(lost);
-    cluster.empty_disk(lost);
+    cluster.wipe_disk(lost);
     cluster.start_joining(lost, &token);
     assert_eq!(cluster.wait(lost).code(), Some(5), "{}", cluster.log(lost));
 }

@@ -13,7 +13,7 @@ use crate::harness::Cluster;
 use crate::support::skip;
 
 /// `unshare` options for a private mount table: as root, or as root in a user namespace.
-const WAYS: [&[&str]; 2] = [&["--mount"], &["--map-root-user", "--mount"]];
+const UNSHARE_OPTIONS: [&[&str]; 2] = [&["--mount"], &["--map-root-user", "--mount"]];
 /// Unmounts the copies of concurrent drills' disks, which this process would otherwise keep busy.
 /// Then mounts a tmpfs of `$0` MiB on `$1`, and runs the remaining arguments.
 const SCRIPT: &str = r#"
@@ -28,13 +28,13 @@ fn with_disk(way: &[&str], mib: u32, at: &str) -> Command {
 
 /// Returns `unshare` options that work here. If none do, the test is skipped, or fails with
 /// `CI=true`.
-pub(crate) fn way_to_mount() -> Option<&'static [&'static str]> {
+pub(crate) fn unshare_options() -> Option<&'static [&'static str]> {
     let folder = tempfile::tempdir().unwrap();
     let works = |way: &&&[&str]| {
         let output = with_disk(way, 1, folder.path().to_str().unwrap()).arg("true").output();
         output.is_ok_and(|output| output.status.success())
     };
-    let way = WAYS.iter().find(works).copied();
+    let way = UNSHARE_OPTIONS.iter().find(works).copied();
     if way.is_none() {
         skip("the right to mount a file system");
     }
@@ -59,14 +59,14 @@ impl OwnDisk {
     }
 
     /// Allocates space until `mib` MiB are free.
-    pub(crate) fn leave(&self, mib: u64) {
+    pub(crate) fn fill_until_free(&self, mib: u64) {
         let stat = statvfs(&self.at).unwrap();
         let taken = (stat.f_bavail * stat.f_frsize).checked_sub(mib << 20).expect("there is more than that");
         let filler = File::create(self.filler()).unwrap();
         fallocate(&filler, FallocateFlags::empty(), 0, taken).unwrap();
     }
 
-    pub(crate) fn make_room(&self) {
+    pub(crate) fn free_space(&self) {
         fs::remove_file(self.filler()).unwrap();
     }
 

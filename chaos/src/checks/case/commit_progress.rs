@@ -4,14 +4,14 @@
 use crate::util::hash::Map;
 
 #[derive(Debug)]
-pub struct Reach {
+pub struct CommitProgress {
     /// Sorted by time: the highest index that had been reported by then.
     highest: Vec<(u64, u64)>,
     /// Sorted by index: the time of the earliest response with that index or a higher one.
     earliest: Vec<(u64, u64)>,
 }
 
-impl Reach {
+impl CommitProgress {
     /// `shown` maps each index to the time of the earliest response that names it.
     #[must_use]
     pub fn of(shown: &Map<u64, u64>) -> Self {
@@ -57,8 +57,8 @@ impl Reach {
 mod tests {
     use super::*;
 
-    fn reach() -> Reach {
-        Reach::of(&[(5, 90), (7, 40), (9, 60)].into_iter().collect())
+    fn reach() -> CommitProgress {
+        CommitProgress::of(&[(5, 90), (7, 40), (9, 60)].into_iter().collect())
     }
 
     #[test]

@@ -4,22 +4,22 @@ pub mod commit_progress;
 mod natural_id;
 mod sightings;
 
-pub use commit_progress::Reach;
+pub use commit_progress::CommitProgress;
 pub use natural_id::{Groups, NaturalId, groups};
 pub(super) use sightings::IN_A_SCAN;
 pub use sightings::Sighting;
 
-use crate::checks::evidence::{Evidence, Lot, Scan, ScanRecords};
+use crate::checks::evidence::{Evidence, Scan, ScanRecords, Shard};
 use crate::model::serial_code::SerialCodes;
 
 /// One shard, ready to be checked.
 pub struct Case<'a> {
     pub evidence: &'a Evidence,
-    pub reach: &'a Reach,
+    pub reach: &'a CommitProgress,
     /// Whether the exported log lacks entries that replicas applied.
     pub log_is_short: bool,
     pub codes: &'a SerialCodes,
-    pub lot: &'a Lot,
+    pub lot: &'a Shard,
     pub groups: Groups<'a>,
     /// Every observation of a serial, sorted by series and number.
     pub sightings: Vec<Sighting>,
@@ -29,7 +29,13 @@ pub struct Case<'a> {
 
 impl<'a> Case<'a> {
     #[must_use]
-    pub fn new(evidence: &'a Evidence, reach: &'a Reach, log_is_short: bool, codes: &'a SerialCodes, lot: &'a Lot) -> Self {
+    pub fn new(
+        evidence: &'a Evidence,
+        reach: &'a CommitProgress,
+        log_is_short: bool,
+        codes: &'a SerialCodes,
+        lot: &'a Shard,
+    ) -> Self {
         let (groups, sightings) = (groups(&lot.ops), Vec::new());
         let mut case = Self { evidence, reach, log_is_short, codes, lot, groups, sightings, nothing: ScanRecords::default() };
         case.sightings = sightings::sightings(&case);

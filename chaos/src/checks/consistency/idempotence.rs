@@ -1,13 +1,11 @@
 //! V8 and V17: a request or payment notification takes effect once, however often it is sent.
 
-use crate::checks::evidence::{Moment, Op};
+use crate::checks::evidence::{CallSummary, Op};
 use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{Outcome, Purpose, WriteAnswer, Written};
 use crate::model::describe;
 
-// Released paths.
-#[doc(hidden)]
-pub use crate::checks::case::{Groups, NaturalId, groups};
+use crate::checks::case::NaturalId;
 
 fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
     let answers = group.iter().flat_map(|op| op.answers.iter().map(move |answer| (*op, answer)));
@@ -20,7 +18,7 @@ fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
 /// Compares two responses, ignoring `replayed`, the responder's term, and printed codes that only
 /// one of them has. A response to a batch may omit the codes; V3 checks whether it was allowed to.
 /// A response to a gateway's notification has no serials at all.
-fn same_answer(one: &Written, two: &Written) -> bool {
+fn same_response(one: &Written, two: &Written) -> bool {
     if matches!(one.answer, WriteAnswer::Noticed { .. }) || matches!(two.answer, WriteAnswer::Noticed { .. }) {
         return one.receipt.place == two.receipt.place && one.answer.payment_outcome() == two.answer.payment_outcome();
     }
@@ -35,7 +33,7 @@ fn same_answer(one: &Written, two: &Written) -> bool {
 }
 
 #[must_use]
-pub fn same_id_same_answer(case: &Case) -> Finding {
+pub fn same_id_same_response(case: &Case) -> Finding {
     let mut finding = same_id_finding();
     for group in case.groups.values() {
         let mut answered = writes(group);
@@ -47,7 +45,7 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
                 finding.violated(&[first_op.id(), op.id()], index, || {
                     "two different request bodies were accepted under one id".into()
                 });
-            } else if !same_answer(first, written) {
+            } else if !same_response(first, written) {
                 finding.violated(&[first_op.id(), op.id()], index, || {
                     // The descriptions omit only the printed codes.
                     let same_words = describe::written_answer(&first.answer) == describe::written_answer(&written.answer);
@@ -61,7 +59,7 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
                 });
             }
         }
-        refused_behind(group, first_op, first, &mut finding);
+        never_refused_after_success(group, first_op, first, &mut finding);
         finding.checked += group.iter().filter(|op| is_refused_body(op, first_op)).count() as u64;
         // A late response belongs to the same call, so count calls, not responses.
         let originals = || writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id());
@@ -80,7 +78,7 @@ pub fn same_id_same_answer(case: &Case) -> Finding {
 #[must_use]
 pub fn writes_were_sent(evidence: &Evidence) -> Finding {
     let mut finding = same_id_finding();
-    if !evidence.moments.iter().any(Moment::is_write) {
+    if !evidence.moments.iter().any(CallSummary::is_write) {
         finding.unsure("there was nothing to check: no write was sent");
     }
     finding
@@ -91,7 +89,7 @@ fn same_id_finding() -> Finding {
 }
 
 /// Once a request has succeeded, a repeat must never be refused, whatever has happened since.
-fn refused_behind(group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
+fn never_refused_after_success(group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
     for op in group.iter().filter(|op| op.invoke.request == first_op.invoke.request) {
         let refused = op.answers.iter().find_map(|answer| match &answer.outcome {
             Outcome::Refused { reason, place: Some(place), .. } if *place > first.receipt.place => Some((reason, place)),
@@ -113,7 +111,7 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 }
 
 #[must_use]
-pub fn one_effect_a_notice(case: &Case) -> Finding {
+pub fn one_effect_per_notification(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Notifications);
     for (_, group) in case.groups.iter().filter(|(id, _)| matches!(id, NaturalId::Payment(_))) {
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
@@ -129,14 +127,14 @@ pub fn one_effect_a_notice(case: &Case) -> Finding {
                 continue;
             }
             finding.checked += 1;
-            if !same_answer(first, written) {
+            if !same_response(first, written) {
                 finding.violated(&[first_op.id(), op.id()], Some(written.receipt.place.log_index), || {
                     let (one, two) = (first.receipt.place, written.receipt.place);
                     format!("one notification took effect at {one} and again at {two}")
                 });
             }
         }
-        refused_behind(group, first_op, first, &mut finding);
+        never_refused_after_success(group, first_op, first, &mut finding);
         // An accepted notification must be the command at its position in the committed log.
         for (op, written) in writes(group) {
             let log = &case.evidence.log;

@@ -28,16 +28,16 @@ pub(crate) fn finding() -> Finding {
 #[must_use]
 pub fn linearizable(case: &Case) -> Finding {
     let mut finding = finding();
-    places(case, &mut finding);
-    reads_have_a_mark(case, &mut finding);
-    executed_as_often_as_answered(case, &mut finding);
-    linearizability_search::orders_can_be_explained(&case.lot.ops, &mut finding);
+    check_positions(case, &mut finding);
+    reads_report_their_index(case, &mut finding);
+    replays_are_in_the_log(case, &mut finding);
+    linearizability_search::search_orders(&case.lot.ops, &mut finding);
     finding
 }
 
 /// Reports the replay's comparison of each read with the model at the read's index.
 #[must_use]
-pub fn reads_fit(evidence: &Evidence, replay: &Replay) -> Finding {
+pub fn reads_match_model(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     if let Some(hole) = &evidence.log.hole {
         finding.unsure(hole.clone());
@@ -63,7 +63,7 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
 }
 
 /// Each position belongs to one call, and holds that call's request and result.
-fn places(case: &Case, finding: &mut Finding) {
+fn check_positions(case: &Case, finding: &mut Finding) {
     let log = &case.evidence.log;
     let mut firsts: Vec<(Place, u64)> = Vec::new();
     let mut beyond = 0;
@@ -121,7 +121,7 @@ fn places(case: &Case, finding: &mut Finding) {
 }
 
 /// Every read reports its log index. Only a forged code is recognised without reading the ledger.
-fn reads_have_a_mark(case: &Case, finding: &mut Finding) {
+fn reads_report_their_index(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
             if let Outcome::Read(read) = &answer.outcome
@@ -135,7 +135,7 @@ fn reads_have_a_mark(case: &Case, finding: &mut Finding) {
 }
 
 /// A call that is reported as a replay was executed again, so the log has a repeat for each one.
-fn executed_as_often_as_answered(case: &Case, finding: &mut Finding) {
+fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
     if case.log_is_short {
         return;
     }

@@ -50,9 +50,9 @@ struct Call<'a> {
 
 /// Searches for a linearization of each selected order. `ops` must include all calls about an
 /// order.
-pub fn orders_can_be_explained(ops: &[Op], finding: &mut Finding) {
+pub fn search_orders(ops: &[Op], finding: &mut Finding) {
     let mut left_out = 0;
-    for (order, ops) in to_be_searched(ops) {
+    for (order, ops) in select_orders(ops) {
         let calls = calls(&ops);
         let is_explained = if calls.len() > CALLS_MAX { None } else { explain(&calls) };
         let Some(is_explained) = is_explained else {
@@ -71,7 +71,7 @@ pub fn orders_can_be_explained(ops: &[Op], finding: &mut Finding) {
 }
 
 /// All orders with an unknown call, and the sample.
-fn to_be_searched(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
+fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let of_orders = || ops.iter().filter_map(|op| Some((order_of(&op.invoke.request)?, op)));
     let in_sample = |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
     let wanted: Set<OrderId> =

@@ -7,7 +7,3 @@ pub mod no_effect;
 pub mod real_time_order;
 pub mod sessions;
 pub mod unknowns;
-
-// A released path.
-#[doc(hidden)]
-pub use super::case::commit_progress;

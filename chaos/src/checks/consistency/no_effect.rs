@@ -8,7 +8,7 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
-use crate::checks::case::{NaturalId, Reach};
+use crate::checks::case::{CommitProgress, NaturalId};
 use crate::checks::evidence::call_timing::DISK_LOW;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
@@ -26,7 +26,7 @@ pub fn refused_had_no_effect(case: &Case) -> Finding {
         finding.unsure(hole.clone());
     }
     commands_have_a_cause(case, &mut finding);
-    refusals_are_the_ledgers(case, &mut finding);
+    refusals_come_from_the_ledger(case, &mut finding);
     finding.checked += case.lot.ops.iter().filter(|op| denied(op).is_some()).count() as u64;
     finding.unsure_if_empty("the log holds no effect and no call was refused")
 }
@@ -46,7 +46,7 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         finding.checked += 1;
         // A replay or a refusal changes nothing, so no response has to report it. It must still
         // have been sent.
-        let is_cause = if has_effect { may_have_caused } else { came_in_time };
+        let is_cause = if has_effect { may_have_caused } else { was_sent_before_commit };
         if same().any(|op| !is_forged(&op) && is_cause(op, place, case.reach)) {
             continue;
         }
@@ -70,14 +70,14 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
 }
 
 /// A call cannot have caused an entry that was known to be committed before the call was sent.
-fn came_in_time(op: &Op, place: Place, reach: &Reach) -> bool {
+fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgress) -> bool {
     place.log_index > reach.before(op.invoke.at_ns)
 }
 
 /// A node retries a call at the new leader after a leader change, so a call may be reported as a
 /// replay of itself.
-fn may_have_caused(op: &Op, place: Place, reach: &Reach) -> bool {
-    let in_time = || came_in_time(op, place, reach);
+fn may_have_caused(op: &Op, place: Place, reach: &CommitProgress) -> bool {
+    let in_time = || was_sent_before_commit(op, place, reach);
     match op.known().map(|answer| &answer.outcome) {
         None => in_time(),
         Some(Outcome::Written(written)) => written.receipt.place == place && (!written.receipt.replayed || in_time()),
@@ -92,7 +92,7 @@ fn denied(op: &Op) -> Option<String> {
 
 /// The drill sends only valid requests, which only the ledger may refuse, and forged notifications,
 /// which must never reach it.
-fn refusals_are_the_ledgers(case: &Case, finding: &mut Finding) {
+fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
     let (forged, genuine): (Vec<&Op>, Vec<&Op>) = case.lot.ops.iter().partition(|op| op.invoke.purpose == Purpose::Forged);
     for op in forged {
         let other = |outcome: &Outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason != *FORGED);

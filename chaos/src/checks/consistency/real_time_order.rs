@@ -2,7 +2,7 @@
 //! completed when it was sent.
 
 use super::{linearizability, sessions};
-use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding};
 use crate::util::hash::Map;
 
@@ -11,9 +11,9 @@ type Floor = (u64, u32);
 
 /// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
-pub fn in_real_time(evidence: &Evidence) -> [Finding; 2] {
+pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
     let (mut of_run, mut of_sessions) = (linearizability::finding(), sessions::finding());
-    let (calls, answers) = in_time(&evidence.moments);
+    let (calls, answers) = sorted_by_time(&evidence.moments);
     let mut answers = answers.into_iter().peekable();
     let mut floor: Floor = (0, 0);
     let mut floors: Map<u32, Floor> = Map::default();
@@ -22,25 +22,25 @@ pub fn in_real_time(evidence: &Evidence) -> [Finding; 2] {
         while let Some(answer) = answers.next_if(|answer| answer.known_ns < call.invoked_ns) {
             let reached = (answer.index, answer.op);
             floor = floor.max(reached);
-            if answer.is_written() || is_good_for_now(answer) {
+            if answer.is_written() || is_linearizable_read(answer) {
                 let of_session = floors.entry(answer.session).or_default();
                 *of_session = reached.max(*of_session);
             }
         }
-        above_all_before(call, floor, &mut of_run);
-        if is_good_for_now(call) {
-            session_goes_on(call, floors.get(&call.session).copied().unwrap_or_default(), &mut of_sessions);
+        follows_completed_calls(call, floor, &mut of_run);
+        if is_linearizable_read(call) {
+            session_is_monotonic(call, floors.get(&call.session).copied().unwrap_or_default(), &mut of_sessions);
         }
     }
     [of_sessions, of_run]
 }
 
 /// The calls whose response names an index, sorted once by send time and once by response time.
-fn in_time(moments: &[Moment]) -> (Vec<&Moment>, Vec<&Moment>) {
-    let names_one = |moment: &&Moment| {
+fn sorted_by_time(moments: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSummary>) {
+    let names_one = |moment: &&CallSummary| {
         matches!(moment.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
     };
-    let mut calls: Vec<&Moment> = moments.iter().filter(names_one).collect();
+    let mut calls: Vec<&CallSummary> = moments.iter().filter(names_one).collect();
     let mut answers = calls.clone();
     // Both lists are nearly sorted already, so a stable sort is fast.
     calls.sort_by_key(|moment| (moment.invoked_ns, moment.op));
@@ -49,15 +49,15 @@ fn in_time(moments: &[Moment]) -> (Vec<&Moment>, Vec<&Moment>) {
 }
 
 /// Whether the call is a linearizable read.
-fn is_good_for_now(moment: &Moment) -> bool {
-    moment.known == Known::Read && matches!(moment.asked, Asked::Read | Asked::RefundsDue)
+fn is_linearizable_read(moment: &CallSummary) -> bool {
+    moment.known == Known::Read && matches!(moment.asked, RequestKind::Read | RequestKind::RefundsDue)
 }
 
-fn above_all_before(call: &Moment, floor: Floor, finding: &mut Finding) {
+fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Finding) {
     let (index, op) = floor;
     let is_first = matches!(call.known, Known::Executed | Known::Issued | Known::RefusedThere);
     // A replay or a weaker read only shows that its index exists.
-    if op == 0 || !(is_first || is_good_for_now(call)) {
+    if op == 0 || !(is_first || is_linearizable_read(call)) {
         return;
     }
     finding.checked += 1;
@@ -73,7 +73,7 @@ fn above_all_before(call: &Moment, floor: Floor, finding: &mut Finding) {
 }
 
 /// A linearizable read reflects every response that its session had already received.
-fn session_goes_on(call: &Moment, (index, op): Floor, finding: &mut Finding) {
+fn session_is_monotonic(call: &CallSummary, (index, op): Floor, finding: &mut Finding) {
     finding.checked += 1;
     if call.index < index {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
@@ -111,8 +111,8 @@ mod tests {
     /// at index 10 which completed at time 20.
     fn behind(second: Op) -> ([u64; 2], [u64; 2]) {
         let ops = [write(1, [10, 20], FIRST_WRITE), second];
-        let moments = ops.iter().map(Moment::of).collect();
-        let [of_sessions, of_run] = in_real_time(&Evidence { moments, ..Evidence::default() });
+        let moments = ops.iter().map(CallSummary::of).collect();
+        let [of_sessions, of_run] = check_real_time_order(&Evidence { moments, ..Evidence::default() });
         ([of_sessions.checked, of_sessions.violations], [of_run.checked, of_run.violations])
     }
 
@@ -157,8 +157,8 @@ mod tests {
     #[test]
     fn floor_is_the_highest_index_not_the_latest() {
         let of_run = |ops: &[Op]| {
-            let moments = ops.iter().map(Moment::of).collect();
-            let [of_sessions, of_run] = in_real_time(&Evidence { moments, ..Evidence::default() });
+            let moments = ops.iter().map(CallSummary::of).collect();
+            let [of_sessions, of_run] = check_real_time_order(&Evidence { moments, ..Evidence::default() });
             (of_sessions.violations, of_run.violations)
         };
         // The third call is sent after the first (index 12) and the second (index 10) completed.

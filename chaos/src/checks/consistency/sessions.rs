@@ -25,7 +25,7 @@ pub(crate) fn finding() -> Finding {
 /// Checks the state transitions of the shard's orders. [`super::real_time_order`] checks the reads
 /// of each session.
 #[must_use]
-pub fn arrows(case: &Case) -> Finding {
+pub fn transitions_are_valid(case: &Case) -> Finding {
     let mut finding = finding();
     let mut observed = observations(case);
     observed.sort_unstable();
@@ -93,12 +93,12 @@ impl Observations {
         for answer in &op.answers {
             match &answer.outcome {
                 Outcome::Written(Written { receipt, answer }) => {
-                    if let Some((order, state)) = state_behind(request, answer) {
+                    if let Some((order, state)) = state_after_write(request, answer) {
                         self.see(order, receipt.place, state, id);
                     }
                 }
                 Outcome::Refused { reason, place: Some(place), .. } => {
-                    if let Some((order, state)) = state_that_refuses(request, reason) {
+                    if let Some((order, state)) = state_implied_by_refusal(request, reason) {
                         self.see(order, *place, state, id);
                     }
                 }
@@ -117,7 +117,7 @@ impl Observations {
     }
 
     fn see_payment(&mut self, seen: &PaymentSeen, op: u64) {
-        if let Some(state) = state_met(seen.outcome) {
+        if let Some(state) = state_after_payment(seen.outcome) {
             self.see(seen.order, seen.recorded, state, op);
         }
         seen.refund.iter().for_each(|refund| self.see_refund(refund, op));
@@ -131,11 +131,11 @@ impl Observations {
 }
 
 /// The state of an order after a successful write.
-fn state_behind(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, OrderState)> {
+fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, OrderState)> {
     match request {
         Request::PlaceOrder { order, .. } => Some((*order, OrderState::AwaitingPayment)),
         Request::CancelOrder { order } => Some((*order, OrderState::Cancelled)),
-        Request::RecordPayment { order, .. } => Some((*order, state_met(answer.payment_outcome()?)?)),
+        Request::RecordPayment { order, .. } => Some((*order, state_after_payment(answer.payment_outcome()?)?)),
         Request::VoidOrder { order } => Some((*order, OrderState::Voided)),
         Request::StampDocument { order, .. } => Some((*order, OrderState::Issued)),
         _ => None,
@@ -144,7 +144,7 @@ fn state_behind(request: &Request, answer: &WriteAnswer) -> Option<(OrderId, Ord
 
 /// The state of an order after a payment. `None` if there is no order, or several states are
 /// possible.
-const fn state_met(outcome: PaymentOutcome) -> Option<OrderState> {
+const fn state_after_payment(outcome: PaymentOutcome) -> Option<OrderState> {
     match outcome {
         PaymentOutcome::Applied | PaymentOutcome::AlreadyPaid => Some(OrderState::Issued),
         PaymentOutcome::OrderCancelled => Some(OrderState::Cancelled),
@@ -154,7 +154,7 @@ const fn state_met(outcome: PaymentOutcome) -> Option<OrderState> {
     }
 }
 
-fn state_that_refuses(request: &Request, reason: &str) -> Option<(OrderId, OrderState)> {
+fn state_implied_by_refusal(request: &Request, reason: &str) -> Option<(OrderId, OrderState)> {
     let (Request::CancelOrder { order } | Request::VoidOrder { order } | Request::StampDocument { order, .. }) = request else {
         return None;
     };
@@ -177,7 +177,7 @@ mod tests {
     use super::*;
     use crate::checks::Evidence;
     use crate::checks::fixtures::{
-        ORDER, OTHER_ORDER, at, call, judged, lot, order, pay, payment, place, read, refund, refused, written,
+        ORDER, OTHER_ORDER, at, call, order, pay, payment, place, read, refund, refused, run_check, shard, written,
     };
     use crate::history::{Consistency, OrderSeen};
 
@@ -217,7 +217,7 @@ mod tests {
             (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
         ];
         for (ops, checked, broken) in rows {
-            let finding = judged(&Evidence::default(), &lot(ops.clone()), arrows);
+            let finding = run_check(&Evidence::default(), &shard(ops.clone()), transitions_are_valid);
             let named: Vec<u64> = finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
             assert_eq!((finding.checked, named.as_slice()), (checked, broken), "{ops:?}");
         }
@@ -245,7 +245,7 @@ mod tests {
             let told = call(2, [2, 2], request, outcome);
             let broken = |other| {
                 let ops = vec![seen(1, ORDER, 4, other), told.clone()];
-                judged(&Evidence::default(), &lot(ops), arrows).violations > 0
+                run_check(&Evidence::default(), &shard(ops), transitions_are_valid).violations > 0
             };
             let other = if state == Cancelled { Issued } else { Cancelled };
             assert_eq!((broken(state), broken(other)), (false, true), "{told:?}");
@@ -263,7 +263,11 @@ mod tests {
             [(4, AwaitingPayment, 0), (5, AwaitingPayment, 1), (6, Issued, 0), (7, Issued, 1), (7, Voided, 0)]
         {
             let ops = vec![told.clone(), seen(2, ORDER, index, state)];
-            assert_eq!(judged(&Evidence::default(), &lot(ops), arrows).violations, violations, "{state:?} at {index}");
+            assert_eq!(
+                run_check(&Evidence::default(), &shard(ops), transitions_are_valid).violations,
+                violations,
+                "{state:?} at {index}"
+            );
         }
     }
 
@@ -271,9 +275,9 @@ mod tests {
     fn list_shows_orders_as_of_its_index() {
         let listed = |index, state| Listed { op: index, index: Some(index), shown: Page::Order(order(state)) };
         let broken = |listed: Vec<Listed>| {
-            let mut lot = lot(Vec::new());
+            let mut lot = shard(Vec::new());
             lot.listed = listed;
-            judged(&Evidence::default(), &lot, arrows).violations
+            run_check(&Evidence::default(), &lot, transitions_are_valid).violations
         };
         use OrderState::{AwaitingPayment, Issued};
         assert_eq!(broken(vec![listed(3, AwaitingPayment), listed(5, Issued)]), 0);

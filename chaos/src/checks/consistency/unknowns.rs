@@ -67,7 +67,7 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         };
         let later = |other: &Op| other.invoke.at_ns >= op.ended_ns() || other.id() == op.id();
         let asked: Vec<&&Op> = asked.filter(|other| tells(other) && later(other)).collect();
-        let known = asked.iter().filter_map(|other| Some((knowledge(other)?, other.invoke.purpose)));
+        let known = asked.iter().filter_map(|other| Some((resolved_at(other)?, other.invoke.purpose)));
         // Traffic continues after the heal, and a call cannot be looked up before it is given up.
         let ended_ns = if op.answers.is_empty() { heal_ns } else { op.ended_ns().max(heal_ns) };
         // A client that gave up sends nothing more, so the time until the tool's own lookup is not
@@ -96,14 +96,14 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
             None => finding.unsure(format!("the outcome of op {} stayed unknown: it was never retried or looked up", op.id())),
         }
     }
-    denied_is_final(case, &by_subject, &mut finding);
+    absence_is_final(case, &by_subject, &mut finding);
     finding
 }
 
 /// A write that the tool's lookup reports as absent must not take effect above the lookup's index.
 /// The tool sends its lookups once no node can still hold an abandoned call, and after a fresh
 /// write has passed through the log as a barrier.
-fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
+fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
     let Some(barrier_ns) = case.evidence.fresh_write_ns else {
         return finding
             .doubt(by_subject.len() as u64, "ids with an unknown outcome could not be looked up after a fresh write");
@@ -113,7 +113,7 @@ fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding
         let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
         let questions = asked.filter(|other| other.invoke.purpose == Purpose::Ask && other.invoke.at_ns >= barrier_ns);
         for question in questions {
-            if let Some(index) = denied_at(&op.invoke.request, question)
+            if let Some(index) = absent_at(&op.invoke.request, question)
                 && let Some(id) = NaturalId::of(&op.invoke.request)
             {
                 denials.entry(id).or_default().push((op, question, index));
@@ -136,7 +136,7 @@ fn denied_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding
 }
 
 /// The index at which the response to `question` shows that `request` had no effect.
-fn denied_at(request: &Request, question: &Op) -> Option<u64> {
+fn absent_at(request: &Request, question: &Op) -> Option<u64> {
     let Outcome::Read(read) = &question.known()?.outcome else { return None };
     let is_denied = match (request, &read.answer) {
         (Request::CancelOrder { .. }, ReadAnswer::Order(order)) => order.state != OrderState::Cancelled,
@@ -155,7 +155,7 @@ fn was_given_up(op: &Op) -> bool {
 }
 
 /// The time at which a call got a definite outcome. *Not done* says nothing about an earlier call.
-fn knowledge(op: &Op) -> Option<u64> {
+fn resolved_at(op: &Op) -> Option<u64> {
     let known = op.known()?;
     (!matches!(known.outcome, Outcome::NotDone { .. })).then_some(known.at_ns)
 }

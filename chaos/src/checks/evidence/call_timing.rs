@@ -12,7 +12,7 @@ const NOT_IN_TIME: &str = "NOT_IN_TIME";
 pub const DISK_LOW: &str = "DISK_LOW";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Moment {
+pub struct CallSummary {
     pub invoked_ns: u64,
     /// When the schedule wanted it sent.
     pub intended_ns: u64,
@@ -25,15 +25,15 @@ pub struct Moment {
     pub op: u32,
     pub session: u32,
     pub node: u16,
-    pub asked: Asked,
+    pub asked: RequestKind,
     pub purpose: Purpose,
-    pub ended: Ended,
+    pub ended: OutcomeKind,
     pub known: Known,
     pub in_batch: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Asked {
+pub enum RequestKind {
     NewOrder,
     Payment,
     OtherWrite,
@@ -47,7 +47,7 @@ pub enum Asked {
 
 /// The first answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
+pub enum OutcomeKind {
     /// None, or none that says what happened.
     Unknown,
     NotDone,
@@ -79,7 +79,7 @@ pub enum Known {
     Read,
 }
 
-impl Moment {
+impl CallSummary {
     #[must_use]
     pub fn of(op: &Op) -> Self {
         let (invoke, known) = (&op.invoke, op.known());
@@ -93,9 +93,9 @@ impl Moment {
             op: u32::try_from(op.id()).expect("checked when it was read"),
             session: invoke.session,
             node: invoke.node,
-            asked: Asked::of(&invoke.request),
+            asked: RequestKind::of(&invoke.request),
             purpose: invoke.purpose,
-            ended: op.answers.first().map_or(Ended::Unknown, Ended::of),
+            ended: op.answers.first().map_or(OutcomeKind::Unknown, OutcomeKind::of),
             known: standing,
             in_batch: invoke.batch != 0,
         }
@@ -103,7 +103,7 @@ impl Moment {
 
     #[must_use]
     pub const fn is_write(&self) -> bool {
-        matches!(self.asked, Asked::NewOrder | Asked::Payment | Asked::OtherWrite)
+        matches!(self.asked, RequestKind::NewOrder | RequestKind::Payment | RequestKind::OtherWrite)
     }
 
     /// It was answered with success.
@@ -113,7 +113,7 @@ impl Moment {
     }
 }
 
-impl Asked {
+impl RequestKind {
     fn of(request: &Request) -> Self {
         match request {
             Request::PlaceOrder { .. } => Self::NewOrder,
@@ -126,7 +126,7 @@ impl Asked {
     }
 }
 
-impl Ended {
+impl OutcomeKind {
     const fn of(answer: &Answered) -> Self {
         match &answer.outcome {
             Outcome::Written(_) => Self::Written,

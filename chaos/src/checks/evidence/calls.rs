@@ -9,8 +9,8 @@ use super::Evidence;
 use super::call::{Answered, Op};
 use super::call_timing::{is_acknowledged, shown_index};
 use super::prefetch::ahead;
-use super::reads::Shelves;
-use super::shard_keys::Links;
+use super::reads::IndexBuckets;
+use super::shard_keys::ShardKeys;
 use super::shards::{Listed, Page, Piece};
 use super::spill::Sorter;
 use crate::history::{
@@ -25,13 +25,13 @@ const NUMBERS_LOST_MAX: usize = 1 << 20;
 /// Records that are read ahead at once.
 const RECORDS_AT_ONCE: usize = 1_024;
 /// Of no call.
-const NOBODY: u32 = u32::MAX;
+const NO_CALL: u32 = u32::MAX;
 
 pub(super) struct Calls<'a> {
     evidence: &'a mut Evidence,
-    links: &'a Links,
+    links: &'a ShardKeys,
     lots: &'a mut Sorter<Piece>,
-    reads: &'a mut Shelves,
+    reads: &'a mut IndexBuckets,
     /// Calls whose answer is still to come, or said *unknown*.
     open: Map<u32, Op>,
     /// By op, notices that were sent and are not noted as answered.
@@ -39,7 +39,7 @@ pub(super) struct Calls<'a> {
     /// By the number of an op, which call it is.
     nth_of: Vec<u32>,
     /// By call, its lot.
-    lot_of: Vec<u16>,
+    shard_of: Vec<u16>,
     /// Issues that were answered in batches: batch, call, stamps.
     batched: Vec<(u64, u32, u32)>,
 }
@@ -47,12 +47,12 @@ pub(super) struct Calls<'a> {
 impl<'a> Calls<'a> {
     pub(super) fn new(
         evidence: &'a mut Evidence,
-        links: &'a Links,
+        links: &'a ShardKeys,
         lots: &'a mut Sorter<Piece>,
-        reads: &'a mut Shelves,
+        reads: &'a mut IndexBuckets,
     ) -> Self {
         let (open, notices, nth_of, lot_of, batched) = Default::default();
-        Self { evidence, links, lots, reads, open, notices, nth_of, lot_of, batched }
+        Self { evidence, links, lots, reads, open, notices, nth_of, shard_of: lot_of, batched }
     }
 
     /// What is wrong with the history is a gap of the evidence.
@@ -120,7 +120,7 @@ impl<'a> Calls<'a> {
         let Some(at) = self.number(id) else {
             return self.evidence.gaps.push(format!("op {id} is numbered far beyond the calls before it"));
         };
-        if self.nth_of[at] != NOBODY {
+        if self.nth_of[at] != NO_CALL {
             self.evidence.gaps.push(format!("op {id} was called twice: a bug in the drill tool"));
         }
         if let Request::OpenSeries { series, first_number, capacity, .. } = invoke.request {
@@ -131,9 +131,9 @@ impl<'a> Calls<'a> {
             Request::RecordPayment { .. } => self.evidence.payments += 1,
             _ => {}
         }
-        let nth = u32::try_from(self.lot_of.len()).expect("fewer calls than numbers");
+        let nth = u32::try_from(self.shard_of.len()).expect("fewer calls than numbers");
         self.nth_of[at] = nth;
-        self.lot_of.push(0);
+        self.shard_of.push(0);
         self.open.insert(nth, Op { nth, invoke, answers: SmallVec::new() });
     }
 
@@ -144,14 +144,14 @@ impl<'a> Calls<'a> {
             return None;
         }
         if at >= self.nth_of.len() {
-            self.nth_of.resize(at + 1, NOBODY);
+            self.nth_of.resize(at + 1, NO_CALL);
         }
         Some(at)
     }
 
     fn take_answer(&mut self, answer: Return, is_late: bool) {
         let OpId(id) = answer.op;
-        let nth = usize::try_from(id).ok().and_then(|at| self.nth_of.get(at)).copied().filter(|nth| *nth != NOBODY);
+        let nth = usize::try_from(id).ok().and_then(|at| self.nth_of.get(at)).copied().filter(|nth| *nth != NO_CALL);
         let Some(nth) = nth else {
             self.evidence.lacks_calls = true;
             self.evidence.gaps.push(format!("op {id} was answered but never called: the history lacks a record"));
@@ -161,7 +161,7 @@ impl<'a> Calls<'a> {
         self.evidence.show(&answer);
         let Some(op) = self.open.get_mut(&nth) else {
             self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));
-            return self.lots.put(self.lot_of[nth as usize].into(), &Piece::Late(nth, answer));
+            return self.lots.put(self.shard_of[nth as usize].into(), &Piece::Late(nth, answer));
         };
         // One return, and one late answer; either may be written first.
         if op.answers.iter().any(|before| before.is_late == is_late) {
@@ -177,7 +177,7 @@ impl<'a> Calls<'a> {
 
     fn close(&mut self, op: Op) {
         let lot = self.links.of_call(&op.invoke.request).or_else(|| self.lot_of_answer(&op)).unwrap_or(0);
-        self.lot_of[op.nth as usize] = u16::try_from(lot).expect("the number of shards is bounded");
+        self.shard_of[op.nth as usize] = u16::try_from(lot).expect("the number of shards is bounded");
         if op.invoke.purpose == Purpose::FreshWrite
             && let Some(answer) = op.known().filter(|answer| is_acknowledged(&answer.outcome))
         {
@@ -254,7 +254,7 @@ impl<'a> Calls<'a> {
         for sent in std::mem::take(&mut self.notices).into_values() {
             self.book(sent);
         }
-        self.evidence.calls = self.lot_of.len();
+        self.evidence.calls = self.shard_of.len();
         self.evidence.statuses.sort_by_key(|sample| sample.at_ns);
         self.evidence.beyond_the_codes = beyond_the_codes(self.batched);
     }
@@ -266,7 +266,7 @@ fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set
     batched.sort_unstable();
     let mut beyond = crate::util::hash::Set::default();
     for batch in batched.chunk_by(|one, two| one.0 == two.0) {
-        let mut room = limits::ANSWER_CODES_MAX;
+        let mut room = limits::RESPONSE_CODES_MAX;
         for (_, nth, quantity) in batch {
             match room.checked_sub(*quantity) {
                 Some(left) => room = left,

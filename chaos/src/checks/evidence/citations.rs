@@ -14,14 +14,14 @@ use crate::model::{Entry, Log};
 const READ_MAX: usize = 500;
 
 #[derive(Debug, Default)]
-pub struct Pointed {
+pub struct Citations {
     /// By their ids.
     pub ops: BTreeMap<u64, Op>,
     /// By their indexes: those of findings, and those in which the calls stand.
     pub entries: BTreeMap<u64, Entry>,
 }
 
-impl Pointed {
+impl Citations {
     /// # Errors
     /// A file that was read before cannot be read again.
     pub fn read(folder: &RunFolder, log: &Log, findings: &[Finding]) -> io::Result<Self> {

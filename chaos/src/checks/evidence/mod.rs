@@ -27,17 +27,17 @@ use crate::model::Log;
 use crate::util::hash::{Map, Set};
 
 pub use call::{Answered, Op};
-pub use call_timing::{Asked, Ended, Known, Moment};
-pub use citations::Pointed;
+pub use call_timing::{CallSummary, Known, OutcomeKind, RequestKind};
+pub use citations::Citations;
 pub use prefetch::ahead;
 pub use reads::Reads;
 pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
-pub use shard_keys::Links;
-pub use shards::{Command, Expiry, Listed, Lot, Lots, Page, Piece};
+pub use shard_keys::ShardKeys;
+pub use shards::{Command, Expiry, Listed, Page, Piece, Shard, Shards};
 pub use spill::{Scratch, Sorted, Sorter};
 
 use calls::Calls;
-use reads::Shelves;
+use reads::IndexBuckets;
 
 #[derive(Debug, Default)]
 pub struct Evidence {
@@ -49,7 +49,7 @@ pub struct Evidence {
     /// When the first write that was made to show that the cluster takes writes again was acknowledged.
     pub fresh_write_ns: Option<u64>,
     /// Of each call, in their order. (Empty until the lots are read.)
-    pub moments: Vec<Moment>,
+    pub moments: Vec<CallSummary>,
     pub faults: Vec<FaultEvent>,
     pub processes: Vec<ProcessEvent>,
     pub statuses: Vec<StatusSample>,
@@ -80,7 +80,7 @@ pub struct Evidence {
 
 /// What is sorted, or still to be, while the log is replayed.
 pub struct Parts {
-    pub links: Links,
+    pub links: ShardKeys,
     pub lots: usize,
     pub pieces: Vec<Sorted<Piece>>,
     pub scans: ScanSorter,
@@ -92,8 +92,8 @@ impl Parts {
     ///
     /// # Errors
     /// What is sorted cannot be written.
-    pub fn into_lots(self, evidence: &mut Evidence) -> io::Result<Lots> {
-        Ok(Lots { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
+    pub fn into_lots(self, evidence: &mut Evidence) -> io::Result<Shards> {
+        Ok(Shards { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
     }
 }
 
@@ -106,20 +106,20 @@ impl Evidence {
         let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
-        let (parts, (heads, gaps)) = beside(|| evidence.read_calls(folder, scratch), || scans::heads(folder, &nodes));
+        let (parts, (heads, gaps)) = join(|| evidence.read_calls(folder, scratch), || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
         evidence.scans = heads;
         Ok((evidence, parts?))
     }
 
-    /// First the [`Links`], while another thread reads the log; then the calls, into their lots.
+    /// First the [`ShardKeys`], while another thread reads the log; then the calls, into their lots.
     fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch) -> io::Result<Parts> {
-        let lots = shards::lots_of(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
+        let lots = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
         let (links, log) =
-            beside(|| Links::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
+            join(|| ShardKeys::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
         self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
-        let mut reads = Shelves::create(scratch, self.log.last_index())?;
+        let mut reads = IndexBuckets::create(scratch, self.log.last_index())?;
         Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history());
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
@@ -139,7 +139,7 @@ impl Evidence {
 }
 
 /// Does the one here and the other on a thread of its own.
-pub(crate) fn beside<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
+pub(crate) fn join<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
     std::thread::scope(|scope| {
         let there = scope.spawn(there);
         (here(), there.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))

@@ -8,7 +8,7 @@ use crate::history::coded::{Coded, Decoded, coded_struct};
 use crate::history::{Read, Request};
 
 /// So many parts of the log, each with its own bucket; the last has what is beyond.
-const SHELVES: u64 = 192;
+const BUCKETS: u64 = 192;
 /// Log indexes of a shelf, at least: narrower ones would have next to nothing.
 const WIDTH_MIN: u64 = 4_096;
 
@@ -26,20 +26,20 @@ coded_struct! {
 }
 
 /// Where they are put.
-pub struct Shelves {
+pub struct IndexBuckets {
     sorter: Sorter<ReadAt>,
     /// Log indexes of a shelf.
     width: u64,
 }
 
-impl Shelves {
+impl IndexBuckets {
     /// For reads up to the log's `last_index`, the same part of the log on each shelf: one at a time is in memory.
     ///
     /// # Errors
     /// The file cannot be made.
     pub fn create(scratch: &Scratch, last_index: u64) -> io::Result<Self> {
-        let shelves = usize::try_from(SHELVES).expect("few");
-        let width = (last_index / SHELVES + 1).max(WIDTH_MIN);
+        let shelves = usize::try_from(BUCKETS).expect("few");
+        let width = (last_index / BUCKETS + 1).max(WIDTH_MIN);
         Ok(Self { sorter: Sorter::create(scratch, shelves)?, width })
     }
 
@@ -49,7 +49,7 @@ impl Shelves {
     }
 
     fn put_at(&mut self, read: &ReadAt) {
-        let shelf = usize::try_from((read.index / self.width).min(SHELVES - 1)).expect("few");
+        let shelf = usize::try_from((read.index / self.width).min(BUCKETS - 1)).expect("few");
         self.sorter.put(shelf, read);
     }
 
@@ -75,7 +75,7 @@ impl Reads {
     /// # Errors
     /// The file cannot be read.
     pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_shelf < SHELVES && self.next_shelf * self.width < index {
+        while self.sorted.is_empty() && self.next_shelf < BUCKETS && self.next_shelf * self.width < index {
             self.open_next()?;
         }
         Ok(self.sorted.pop_if(|read| read.index < index))
@@ -86,7 +86,7 @@ impl Reads {
     /// # Errors
     /// The file cannot be read.
     pub fn next_of_all(&mut self) -> io::Result<Option<ReadAt>> {
-        while self.sorted.is_empty() && self.next_shelf < SHELVES {
+        while self.sorted.is_empty() && self.next_shelf < BUCKETS {
             self.open_next()?;
         }
         Ok(self.sorted.pop())
@@ -112,7 +112,7 @@ mod tests {
         const READS: u64 = 10_000;
         let folder = tempfile::tempdir().unwrap();
         let scratch = Scratch::create(folder.path().join("judging")).unwrap();
-        let mut shelves = Shelves::create(&scratch, LAST_INDEX).unwrap();
+        let mut shelves = IndexBuckets::create(&scratch, LAST_INDEX).unwrap();
         let step = LAST_INDEX / READS;
         for index in (0..=READS).rev().map(|nth| nth * step) {
             let read = Read { read_index: Some(index), ledger_time_ms: 0, answer: ReadAnswer::Absent };
@@ -126,7 +126,7 @@ mod tests {
             held_max = held_max.max(reads.sorted.len());
         }
         assert_eq!(expected, LAST_INDEX, "in the order of the log, but for the last");
-        assert!(held_max < 2 * (READS / SHELVES) as usize, "{held_max} at once");
+        assert!(held_max < 2 * (READS / BUCKETS) as usize, "{held_max} at once");
         assert_eq!(reads.next_of_all().unwrap().map(|read| read.index), Some(LAST_INDEX));
     }
 }

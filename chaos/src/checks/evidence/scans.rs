@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::Evidence;
 use super::prefetch::ahead;
-use super::shard_keys::{AT_ONCE, Links};
+use super::shard_keys::{AT_ONCE, ShardKeys};
 use super::spill::{Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
 use crate::history::{
@@ -137,8 +137,8 @@ impl ScanSorter {
         Self { folder: folder.clone(), lots, read: BTreeMap::new() }
     }
 
-    /// Shows a node's records to `look` on their way into the lots, some at a time. `None`: the scan cannot be read to its end.
-    pub fn sort(&mut self, node: u16, links: &Links, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
+    /// Shows a node's records to `look` in flight into the lots, some at a time. `None`: the scan cannot be read to its end.
+    pub fn sort(&mut self, node: u16, links: &ShardKeys, mut look: impl FnMut(&[Scanned])) -> Option<&Common> {
         let read = self.read.entry(node).or_insert_with(|| {
             read_records(&self.folder.scan(node), |records| {
                 look(&records);
@@ -153,7 +153,7 @@ impl ScanSorter {
     ///
     /// # Errors
     /// What is sorted cannot be written.
-    pub(super) fn finish(mut self, links: &Links, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
+    pub(super) fn finish(mut self, links: &ShardKeys, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
         for (node, head) in std::mem::take(&mut evidence.scans) {
             self.sort(head.kept_as, links, |_| {});
             match &self.read[&head.kept_as] {
@@ -228,7 +228,7 @@ impl Scanned {
         }
     }
 
-    fn lot(&self, links: &Links) -> usize {
+    fn lot(&self, links: &ShardKeys) -> usize {
         match self {
             Self::Order(seen) => links.of_order(seen.order),
             Self::Payment(seen) => links.of_payment(&seen.payment, Some(seen.order)),

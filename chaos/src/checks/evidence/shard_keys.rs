@@ -15,7 +15,7 @@ use crate::util::hash::{Map, Set};
 pub(super) const AT_ONCE: usize = 256;
 
 #[derive(Debug, Default)]
-pub struct Links {
+pub struct ShardKeys {
     lots: usize,
     /// By the hash of a payment's name, that of the order that it was sent for. (Two names of one hash are taken for one payment
     /// of two orders: nothing is lost but some balance.)
@@ -24,7 +24,7 @@ pub struct Links {
     entangled: Set<u64>,
 }
 
-impl Links {
+impl ShardKeys {
     /// What calls say of payments. Of a damaged history, those that are whole may count.
     #[must_use]
     pub fn read(history: &Path, lots: usize) -> Self {

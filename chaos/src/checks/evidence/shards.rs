@@ -16,18 +16,18 @@ use crate::util::hash::Map;
 /// Bytes of a history that make a lot: few, for a dozen checks go over it, which should find it in the processor's cache.
 const HISTORY_BYTES: u64 = 256 << 10;
 /// Neighbours are read from the files together: at most so many are a stack.
-const STACK_LOTS_MAX: usize = 32;
+const GROUP_SHARDS_MAX: usize = 32;
 /// However many processors there are.
-pub const STACKS_AT_ONCE: usize = 2;
+pub const CONCURRENT_GROUPS: usize = 2;
 /// Each takes four bytes of memory in each run of a file.
-const LOTS_MAX: u64 = 16_384;
+const SHARDS_MAX: u64 = 16_384;
 /// So that a small run, too, is judged in lots: there is one way to judge.
-const LOTS_MIN: u64 = 3;
+const SHARDS_MIN: u64 = 3;
 
 /// How many lots a history of so many bytes is judged in.
 #[must_use]
-pub fn lots_of(history_bytes: u64) -> usize {
-    usize::try_from((history_bytes / HISTORY_BYTES).clamp(LOTS_MIN, LOTS_MAX)).expect("few")
+pub fn shard_count(history_bytes: u64) -> usize {
+    usize::try_from((history_bytes / HISTORY_BYTES).clamp(SHARDS_MIN, SHARDS_MAX)).expect("few")
 }
 
 /// What is sorted into lots.
@@ -87,7 +87,7 @@ coded_enum! {
 }
 
 /// All lots, in their files.
-pub struct Lots {
+pub struct Shards {
     pub count: usize,
     /// The output of each sorter, in a file of its own.
     pub pieces: Vec<Sorted<Piece>>,
@@ -95,7 +95,7 @@ pub struct Lots {
     pub scanned: Sorted<(u16, Scanned)>,
 }
 
-impl Lots {
+impl Shards {
     #[must_use]
     pub fn stacks(&self) -> usize {
         self.count.div_ceil(self.stack_lots())
@@ -103,7 +103,7 @@ impl Lots {
 
     /// A small run, too, has several stacks.
     fn stack_lots(&self) -> usize {
-        self.count.div_ceil(STACKS_AT_ONCE).min(STACK_LOTS_MAX)
+        self.count.div_ceil(CONCURRENT_GROUPS).min(GROUP_SHARDS_MAX)
     }
 
     /// None, beyond the last stack.
@@ -116,13 +116,13 @@ impl Lots {
     ///
     /// # Errors
     /// A file cannot be read.
-    pub fn read(&self, stack: usize, mut take: impl FnMut(&Lot)) -> io::Result<()> {
-        let (numbers, next) = (self.of_stack(stack), self.of_stack(stack + STACKS_AT_ONCE));
+    pub fn read(&self, stack: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
+        let (numbers, next) = (self.of_stack(stack), self.of_stack(stack + CONCURRENT_GROUPS));
         let pieces = self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
         let scanned = self.scanned.load(&numbers)?;
         self.pieces.iter().for_each(|part| part.announce(&next));
         self.scanned.announce(&next);
-        let mut lot = Lot::default();
+        let mut lot = Shard::default();
         for number in numbers {
             lot.clear();
             lot.read(&pieces, &scanned, number)?;
@@ -134,7 +134,7 @@ impl Lots {
 
 /// One lot, in memory.
 #[derive(Debug, Default)]
-pub struct Lot {
+pub struct Shard {
     /// In the order of their calls.
     pub ops: Vec<Op>,
     pub listed: Vec<Listed>,
@@ -148,7 +148,7 @@ pub struct Lot {
     pub scans: Map<u16, ScanRecords>,
 }
 
-impl Lot {
+impl Shard {
     /// Its room stays, for the next one.
     fn clear(&mut self) {
         let Self { ops, listed, provider, commands, at, expired, scans } = self;
@@ -214,7 +214,7 @@ mod tests {
     const COUNT: u8 = 70;
 
     /// Lot n has an expiry of order n, and on nodes 1 and 2 a stamp of it, with the node for its number.
-    fn lots(scratch: &Scratch) -> Lots {
+    fn lots(scratch: &Scratch) -> Shards {
         let count = COUNT.into();
         let (mut pieces, mut scanned) = (Sorter::create(scratch, count).unwrap(), Sorter::create(scratch, count).unwrap());
         for lot in (0..COUNT).rev() {
@@ -225,7 +225,7 @@ mod tests {
                 scanned.put(lot.into(), &(node, Scanned::Stamping([lot; 16], [0; 32], seen)));
             }
         }
-        Lots { count, pieces: vec![pieces.finish().unwrap()], scanned: scanned.finish().unwrap() }
+        Shards { count, pieces: vec![pieces.finish().unwrap()], scanned: scanned.finish().unwrap() }
     }
 
     #[test]
@@ -234,7 +234,7 @@ mod tests {
         let lots = lots(&Scratch::create(run.path().join("judging")).unwrap());
         let mut orders = Vec::new();
         for stack in 0..lots.stacks() {
-            let take = |lot: &Lot| {
+            let take = |lot: &Shard| {
                 orders.extend(lot.expired.keys().map(|order| order[0]));
                 assert_eq!([1, 2].map(|node| lot.scans[&node].stampings.len()), [1, 1]);
             };

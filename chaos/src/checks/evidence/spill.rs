@@ -22,7 +22,7 @@ use crate::history::coded::Coded;
 /// Values go to the file when they are so many bytes; a sorter holds three such buffers, or four.
 const RUN_BYTES: usize = if cfg!(test) { 1 << 10 } else { 16 << 20 };
 /// With the value that fills it: a buffer that grew for that one would be twice as large.
-const RUN_ROOM: usize = RUN_BYTES + (1 << 20);
+const RUN_CAPACITY: usize = RUN_BYTES + (1 << 20);
 
 /// A folder for such files, gone when dropped.
 #[derive(Debug)]
@@ -83,7 +83,7 @@ struct Unsorted {
 
 impl Unsorted {
     fn new() -> Self {
-        Self { bytes: Vec::with_capacity(RUN_ROOM), values: Vec::new() }
+        Self { bytes: Vec::with_capacity(RUN_CAPACITY), values: Vec::new() }
     }
 
     /// Moves them to `run`, by a counting sort, and returns the bounds of the buckets there.
@@ -122,7 +122,7 @@ impl<T: Coded + 'static> Sorter<T> {
     fn into_file(file: File, buckets: usize) -> Self {
         let ((full, to_write), (give_back, emptied)) = (sync_channel::<Unsorted>(0), sync_channel(1));
         let writer = std::thread::spawn(move || {
-            let (mut runs, mut run, mut at_byte) = (Vec::new(), Vec::with_capacity(RUN_ROOM), 0);
+            let (mut runs, mut run, mut at_byte) = (Vec::new(), Vec::with_capacity(RUN_CAPACITY), 0);
             for mut unsorted in to_write {
                 runs.push(Run { at_byte, bounds: unsorted.sort_into(&mut run, buckets) });
                 let _wanted_or_not = give_back.try_send(unsorted);

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, lot, name, of_case, order, pay, payment, records, refund, scan, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard, unknown, with_case, written,
 };
 use crate::history::{
     FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
@@ -15,12 +15,12 @@ use crate::util::stats::MS;
 /// How often each was tried and how often it happened.
 type Tally = (u64, u64);
 
-fn tallies(of_orders: &OfOrders) -> [Tally; 3] {
+fn tallies(of_orders: &OrderFailures) -> [Tally; 3] {
     of_orders.0.each_ref().map(|finding| (finding.checked, finding.violations))
 }
 
-fn with_tallies(tallies: [Tally; 3]) -> OfOrders {
-    let mut of_orders = OfOrders::default();
+fn with_tallies(tallies: [Tally; 3]) -> OrderFailures {
+    let mut of_orders = OrderFailures::default();
     for (finding, tally) in of_orders.0.iter_mut().zip(tallies) {
         (finding.checked, finding.violations) = tally;
     }
@@ -41,10 +41,10 @@ fn logged(log_index: u64, request: Request, answer: Answer) -> Command {
 /// As `counted`, with a log.
 fn counted_with(ops: Vec<Op>, commands: Vec<Command>, records: ScanRecords) -> [Tally; 3] {
     let scans = [(1, scan(1, 9))].into_iter().collect();
-    let mut lot = lot(ops);
+    let mut lot = shard(ops);
     lot.commands = commands;
     lot.scans = [(1, records)].into_iter().collect();
-    of_case(&Evidence { scans, ..Evidence::default() }, &lot, |case| tallies(&OfOrders::of(case)))
+    with_case(&Evidence { scans, ..Evidence::default() }, &lot, |case| tallies(&OrderFailures::of(case)))
 }
 
 fn paid(log_index: u64) -> Op {
@@ -203,7 +203,7 @@ fn orders_and_payments_both_continue_during_an_outage() {
         for (request, [accepted, not]) in [(crate::checks::fixtures::place(3), orders), (pay("one"), payments)] {
             let done = written(5, WriteAnswer::Cancelled);
             let calls = vec![(done, accepted), (unknown(), not)].into_iter().flat_map(|(outcome, count)| vec![outcome; count]);
-            let calls = calls.map(|outcome| Moment::of(&call(1, [120 * MS, 130 * MS], request.clone(), outcome)));
+            let calls = calls.map(|outcome| CallSummary::of(&call(1, [120 * MS, 130 * MS], request.clone(), outcome)));
             evidence.moments.extend(calls);
         }
         unreachable(&evidence, &[], None).violations
@@ -219,9 +219,9 @@ fn orders_and_payments_both_continue_during_an_outage() {
 fn failures_include_the_findings_of_their_invariants() {
     let due = Request::ListRefundsDue { page_size: 1, page_token: "".into(), after: None };
     let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
-    let other = |op| Moment::of(&call(op, [1, 2], pay("one"), read.clone()));
-    let unanswered = Moment::of(&call(4, [1, 2], due.clone(), unknown()));
-    let moments = vec![Moment::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
+    let other = |op| CallSummary::of(&call(op, [1, 2], pay("one"), read.clone()));
+    let unanswered = CallSummary::of(&call(4, [1, 2], due.clone(), unknown()));
+    let moments = vec![CallSummary::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
     let evidence = Evidence { moments, ..an_outage() };
     let found = |id: &str, checked, violations| {
         let mut finding = Finding::new(id, "");
@@ -290,8 +290,8 @@ fn payment_refused_in_the_log_is_not_counted() {
 #[test]
 fn lost_payment_is_reported_with_its_name_and_calls() {
     let evidence = Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
-    let lot = lot(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
-    let told = of_case(&evidence, &lot, |case| OfOrders::of(case).0[0].shown[0].clone());
+    let lot = shard(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
+    let told = with_case(&evidence, &lot, |case| OrderFailures::of(case).0[0].shown[0].clone());
     assert_eq!(told.ops, [1, 2]);
     assert!(told.text.starts_with("payment midtrans/one was accepted"), "{told:?}");
 }
@@ -308,7 +308,7 @@ fn adjacent_faults_do_not_excuse_an_outage() {
         }
     }
     let unanswered = call(1, [120 * MS, 130 * MS], pay("one"), unknown());
-    evidence.moments.resize_with(TRIED_MIN, || Moment::of(&unanswered));
+    evidence.moments.resize_with(TRIED_MIN, || CallSummary::of(&unanswered));
     let found = unreachable(&evidence, &[], None);
     assert!(found.violations == 1 && found.shown[0].text.ends_with("payments was accepted"), "{found:?}");
 }

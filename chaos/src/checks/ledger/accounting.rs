@@ -11,17 +11,17 @@ use crate::proto::admin::Series;
 
 /// The serials that the orders of one series hold.
 #[derive(Debug, Default)]
-pub struct Held {
+pub struct SerialCounts {
     /// First number and quantity of everything that was ever issued.
-    given_out: Vec<(u64, u32)>,
+    allocated: Vec<(u64, u32)>,
     issued: u64,
     voided: u64,
     reserved: u64,
 }
 
-impl Held {
+impl SerialCounts {
     fn add(&mut self, other: Self) {
-        self.given_out.extend(other.given_out);
+        self.allocated.extend(other.allocated);
         self.issued += other.issued;
         self.voided += other.voided;
         self.reserved += other.reserved;
@@ -30,7 +30,7 @@ impl Held {
 
 /// Serial counts by node and series.
 #[derive(Debug, Default)]
-pub struct Accounts(BTreeMap<(u16, SeriesCode), Held>);
+pub struct Accounts(BTreeMap<(u16, SeriesCode), SerialCounts>);
 
 impl Accounts {
     pub fn merge(&mut self, other: Self) {
@@ -81,7 +81,7 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
         let quantity = u64::from(order.quantity);
         match (order.state, &order.serials) {
             (OrderState::Issued | OrderState::Voided, Some(serials)) if serials.series == order.series => {
-                held.given_out.push((serials.first_number, serials.quantity));
+                held.allocated.push((serials.first_number, serials.quantity));
                 let sum = if order.state == OrderState::Issued { &mut held.issued } else { &mut held.voided };
                 *sum += u64::from(serials.quantity);
             }
@@ -94,11 +94,11 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
     }
 }
 
-fn adds_up(node: u16, index: u64, series: &Series, mut held: Held, finding: &mut Finding) {
-    held.given_out.sort_unstable();
+fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, finding: &mut Finding) {
+    held.allocated.sort_unstable();
     let code = &series.series_code;
     let mut next = series.first_number;
-    for (first, quantity) in held.given_out {
+    for (first, quantity) in held.allocated {
         if first != next {
             finding.violated(&[], Some(index), || {
                 format!("node {node}: series {code}: the next number to allocate was {next}, but {first} was allocated")

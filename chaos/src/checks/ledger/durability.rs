@@ -37,7 +37,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                 if lagging.contains(node) && place.log_index > scan.header.applied_index {
                     continue;
                 }
-                if let Some(lost) = what_is_lost(scan, records, op, written) {
+                if let Some(lost) = find_loss(scan, records, op, written) {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         format!("node {node}: {lost}; the write was acknowledged at {place}")
                     });
@@ -55,7 +55,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
 /// Reports the replay's comparison of the scans with the model, and any replica that was not
 /// scanned.
 #[must_use]
-pub fn replicas_are_whole(evidence: &Evidence, replay: &Replay) -> Finding {
+pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     for node in &evidence.facts.nodes {
         if !evidence.scans.contains_key(node) {
@@ -69,7 +69,7 @@ pub fn replicas_are_whole(evidence: &Evidence, replay: &Replay) -> Finding {
     finding.unsure_if_empty("no write was acknowledged")
 }
 
-fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
+fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
     let place = written.receipt.place;
     match (&op.invoke.request, &written.answer) {
         (Request::OpenSeries { series, .. }, _) => {
@@ -96,7 +96,7 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
             if *outcome != PaymentOutcome::Applied {
                 return None;
             }
-            issue_lost(records, *order, place, answer)
+            find_lost_issue(records, *order, place, answer)
         }
         (Request::CancelOrder { order }, _) => match records.orders.get(order) {
             Some(seen) if seen.state == OrderState::Cancelled && seen.settled == Some(place) => None,
@@ -132,7 +132,7 @@ fn what_is_lost(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) 
     }
 }
 
-fn issue_lost(records: &ScanRecords, order: [u8; 16], place: Place, answer: &WriteAnswer) -> Option<String> {
+fn find_lost_issue(records: &ScanRecords, order: [u8; 16], place: Place, answer: &WriteAnswer) -> Option<String> {
     let text = || order_text(order);
     let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {} is missing", text())) };
     let there = seen.serials.as_ref().map(|serials| (serials.first_number, serials.quantity));

@@ -43,11 +43,11 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
             });
         }
     }
-    no_order_waits_for_ever(case, &mut finding);
+    no_order_is_overdue(case, &mut finding);
     finding.unsure_if_empty("no order was placed")
 }
 
-fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
+fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
     let evidence = case.evidence;
     let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
     // A lagging replica may still hold the order as unpaid. V1 reports the lag.
@@ -60,7 +60,7 @@ fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
             };
             // Since the fresh write, there has been a leader that could expire the order.
             let well_ms = scan_ns.saturating_sub(fresh_ns) / MS;
-            let late_ms = over_for_ms(case, scan, scan_ns, order).min(well_ms);
+            let late_ms = overdue_ms(case, scan, scan_ns, order).min(well_ms);
             if late_ms > limits::EXPIRED_WITHIN_MS {
                 finding.violated(&[], Some(order.placed.log_index), || {
                     let (order, count) = (order_text(order.order), order.quantity);
@@ -75,7 +75,7 @@ fn no_order_waits_for_ever(case: &Case, finding: &mut Finding) {
 
 /// The time since an order's window ended, by the ledger's clock or the tool's. 0 if it has not
 /// ended.
-fn over_for_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 {
+fn overdue_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 {
     let ledger_time_ms = scan.header.totals.as_ref().map_or(0, |totals| totals.ledger_time_ms);
     let by_ledger = u64::try_from(ledger_time_ms.saturating_sub(order.expires_at_ms)).unwrap_or(0);
     let window_ms = u64::try_from(order.expires_at_ms.saturating_sub(order.placed_at_ms)).unwrap_or(u64::MAX);
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
     use crate::checks::Evidence;
     use crate::checks::evidence::{Command, Expiry};
-    use crate::checks::fixtures::{ORDER, at, call, judged, lot, order, place, records, scan, unknown};
+    use crate::checks::fixtures::{ORDER, at, call, order, place, records, run_check, scan, shard, unknown};
     use crate::model::Reply;
     use crate::proto::admin::Totals;
 
@@ -103,27 +103,27 @@ mod tests {
 
     /// Counts checks and violations for an order that was first sent at two seconds and expired at
     /// index 8. Index 9 was reported at `shown_ms`.
-    fn judge(is_placed: bool, expires: bool, shown_ms: Option<u64>) -> (u64, u64) {
+    fn check(is_placed: bool, expires: bool, shown_ms: Option<u64>) -> (u64, u64) {
         let shown = shown_ms.map(|at_ms| (9, at_ms * MS)).into_iter().collect();
-        let mut lot = lot(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
+        let mut lot = shard(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
         let answer = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
         let reply = Reply { place: at(2), replayed: false, answer };
         lot.commands.extend(is_placed.then(|| Command { place: at(2), request: place(3), reply }));
         lot.expired.extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
-        let finding = judged(&Evidence { shown, ..Evidence::default() }, &lot, orders_expire_in_time);
+        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &lot, orders_expire_in_time);
         (finding.checked, finding.violations)
     }
 
     #[test]
     fn window_counts_from_the_first_call() {
         let slack_ms = limits::CLOCK_SLACK_MS;
-        assert_eq!(judge(true, true, Some(62_000)), (1, 0));
+        assert_eq!(check(true, true, Some(62_000)), (1, 0));
         // Clocks of one machine may differ by so much.
-        assert_eq!(judge(true, true, Some(62_000 - slack_ms)), (1, 0));
-        assert_eq!(judge(true, true, Some(62_000 - slack_ms - 1)), (1, 1));
-        assert_eq!(judge(true, false, Some(3_000)), (1, 0));
-        assert_eq!(judge(true, true, None), (1, 0), "the commit time is unknown");
-        assert_eq!(judge(false, true, Some(3_000)), (0, 0), "it was never placed");
+        assert_eq!(check(true, true, Some(62_000 - slack_ms)), (1, 0));
+        assert_eq!(check(true, true, Some(62_000 - slack_ms - 1)), (1, 1));
+        assert_eq!(check(true, false, Some(3_000)), (1, 0));
+        assert_eq!(check(true, true, None), (1, 0), "the commit time is unknown");
+        assert_eq!(check(false, true, Some(3_000)), (0, 0), "it was never placed");
     }
 
     /// Counts overdue orders. One order with a one-minute window was placed at index 2, which was
@@ -131,7 +131,7 @@ mod tests {
     fn waiting(state: OrderState, [fresh_ms, scan_ms]: [u64; 2], ledger_time_ms: i64, other_applied: u64) -> u64 {
         let mut scans = [scan(1, 9), scan(2, other_applied)];
         scans[0].header.totals = Some(Totals { ledger_time_ms, ..Totals::default() });
-        let mut lot = lot(Vec::new());
+        let mut lot = shard(Vec::new());
         lot.scans = [(1, records(&[order(state)], &[], &[]))].into_iter().collect();
         let evidence = Evidence {
             shown: [(2, 1_000 * MS)].into_iter().collect(),
@@ -140,15 +140,15 @@ mod tests {
             fresh_write_ns: Some(fresh_ms * MS),
             ..Evidence::default()
         };
-        judged(&evidence, &lot, orders_expire_in_time).violations
+        run_check(&evidence, &lot, orders_expire_in_time).violations
     }
 
     #[test]
     fn unpaid_order_is_inconclusive_without_a_fresh_write() {
-        let mut lot = lot(Vec::new());
+        let mut lot = shard(Vec::new());
         lot.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
         let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
-        let finding = judged(&evidence, &lot, orders_expire_in_time).conclude();
+        let finding = run_check(&evidence, &lot, orders_expire_in_time).conclude();
         assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"), "{finding:?}");
     }
 

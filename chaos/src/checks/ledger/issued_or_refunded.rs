@@ -14,7 +14,7 @@ use crate::util::hash::Map;
 /// Everything that was observed, each fact with the op that saw it first: the outcome and refund of
 /// each payment, and for each order its applied payment, its void and its use on a document.
 #[derive(Default)]
-struct Seen<'a> {
+struct Observations<'a> {
     outcomes: Map<&'a PaymentName, (PaymentOutcome, u64)>,
     applied: Map<OrderId, (&'a PaymentName, u64)>,
     refunds: Map<&'a PaymentName, (&'a RefundSeen, u64)>,
@@ -23,13 +23,13 @@ struct Seen<'a> {
     stamped: Map<OrderId, u64>,
 }
 
-impl<'a> Seen<'a> {
+impl<'a> Observations<'a> {
     fn see(&mut self, finding: &mut Finding, name: &'a PaymentName, order: OrderId, outcome: PaymentOutcome, op: u64) {
         finding.checked += 1;
         let id = &name.payment_id;
         let first = *self.outcomes.entry(name).or_insert((outcome, op));
         if first.0 != outcome {
-            finding.violated(&named([first.1, op]), None, || {
+            finding.violated(&op_ids([first.1, op]), None, || {
                 format!("payment {id} was reported both as {:?} and as {outcome:?}", first.0)
             });
         }
@@ -38,7 +38,7 @@ impl<'a> Seen<'a> {
         }
         let first = *self.applied.entry(order).or_insert((name, op));
         if first.0 != name {
-            finding.violated(&named([first.1, op]), None, || {
+            finding.violated(&op_ids([first.1, op]), None, || {
                 format!("order {} was issued both for payment {} and for payment {id}", order_text(order), first.0.payment_id)
             });
         }
@@ -51,12 +51,12 @@ impl<'a> Seen<'a> {
         let first = *self.refunds.entry(&shown.payment).or_insert((shown, op));
         let owed = |refund: &RefundSeen| (refund.amount_idr, refund.reason, refund.due);
         if owed(first.0) != owed(shown) {
-            finding.violated(&named([first.1, op]), None, || {
+            finding.violated(&op_ids([first.1, op]), None, || {
                 format!("the refund due for payment {id} was reported both as {:?} and as {:?}", owed(first.0), owed(shown))
             });
         }
         match (&first.0.settled, &shown.settled) {
-            (Some(one), Some(two)) if one != two => finding.violated(&named([first.1, op]), None, || {
+            (Some(one), Some(two)) if one != two => finding.violated(&op_ids([first.1, op]), None, || {
                 format!(
                     "the refund of payment {id} was reported as settled with two references, {} and {}",
                     one.reference, two.reference
@@ -140,7 +140,7 @@ impl<'a> Seen<'a> {
             let Some((outcome, other)) = self.outcomes.get(payment) else { continue };
             finding.checked += 1;
             if refund.reason != RefundReason::of(*outcome).unwrap_or(RefundReason::Void) {
-                finding.violated(&named([*op, *other]), None, || {
+                finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
                         "payment {} was reported as {outcome:?}, but its refund has the reason {:?}",
                         payment.payment_id, refund.reason
@@ -151,7 +151,7 @@ impl<'a> Seen<'a> {
         for (order, (_, op)) in &self.voided {
             finding.checked += 1;
             if let Some(other) = self.stamped.get(order) {
-                finding.violated(&named([*op, *other]), None, || {
+                finding.violated(&op_ids([*op, *other]), None, || {
                     format!("order {} was voided, but one of its stamps is on a document", order_text(*order))
                 });
             }
@@ -164,7 +164,7 @@ impl<'a> Seen<'a> {
         let applied = scan.header.applied_index;
         for (order, (index, op)) in self.voided.iter().filter(|(_, (index, _))| *index <= applied) {
             let Some(there) = records.orders.get(order).filter(|there| there.state != OrderState::Voided) else { continue };
-            finding.violated(&named([*op, IN_A_SCAN]), Some(*index), || {
+            finding.violated(&op_ids([*op, IN_A_SCAN]), Some(*index), || {
                 format!("order {} was voided, but node {node} holds it as {:?}", order_text(*order), there.state)
             });
         }
@@ -193,7 +193,7 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 pub fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let (outcomes, applied) = (case.lot.map(), case.lot.map());
-    let mut seen = Seen { outcomes, applied, refunds: Map::default(), voided: Map::default(), stamped: Map::default() };
+    let mut seen = Observations { outcomes, applied, refunds: Map::default(), voided: Map::default(), stamped: Map::default() };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {
@@ -208,20 +208,20 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
         }
         records.orders.values().for_each(|shown| seen.see_order(&mut finding, shown, IN_A_SCAN));
         records.refunds.values().for_each(|shown| seen.see_refund(&mut finding, shown, IN_A_SCAN));
-        issued_without_payment(&mut finding, node, records);
-        owed_back(&mut finding, node, records);
+        orders_match_payments(&mut finding, node, records);
+        refunds_match_payments(&mut finding, node, records);
     }
     seen.conclude(&mut finding);
     case.scans().for_each(|replica| seen.stays_void(&mut finding, replica));
     finding.unsure_if_empty("no payment was ever seen")
 }
 
-fn named(ops: [u64; 2]) -> Vec<u64> {
+fn op_ids(ops: [u64; 2]) -> Vec<u64> {
     ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
 /// In a scan, an order is issued if and only if a payment was applied to it.
-fn issued_without_payment(finding: &mut Finding, node: u16, records: &ScanRecords) {
+fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for order in records.orders.values() {
         let payment = order.paid_by.as_ref().and_then(|name| records.payments.get(name));
         let paid = payment.is_some_and(|payment| payment.outcome == PaymentOutcome::Applied && payment.order == order.order);
@@ -245,7 +245,7 @@ fn issued_without_payment(finding: &mut Finding, node: u16, records: &ScanRecord
 
 /// In a scan, a payment has a refund if and only if it does not pay for issued stamps. The refund
 /// is the full amount if the payment was never applied.
-fn owed_back(finding: &mut Finding, node: u16, records: &ScanRecords) {
+fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
     for payment in records.payments.values() {
         finding.checked += 1;
         let id = &payment.payment.payment_id;

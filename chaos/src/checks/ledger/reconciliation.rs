@@ -26,7 +26,7 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     }
     charged_is_recorded(case, &charges, &mut finding);
     recorded_is_charged(case, &charges, &mut finding);
-    notices_are_calls(case, &mut finding);
+    deliveries_match_calls(case, &mut finding);
     let paid_out = paid_out(case, &mut finding);
     paid_out_is_settled(case, &paid_out, &mut finding);
     settled_is_paid_out(case, &paid_out, &mut finding);
@@ -181,7 +181,7 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
 
 /// The provider's record of each delivery must match the response to that call. Otherwise the
 /// tool's two records disagree.
-fn notices_are_calls(case: &Case, finding: &mut Finding) {
+fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
     let by_id: Map<u64, &Op> = case.lot.ops.iter().map(|op| (op.id(), op)).collect();
     for event in &case.lot.provider {
         let ProviderStep::NoticeAnswered { op, accepted, .. } = event.step else { continue };

@@ -11,9 +11,7 @@ use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, S
 use crate::model::{order_text, series_text};
 use crate::util::hash::{Map, Set};
 
-// A released path.
-#[doc(hidden)]
-pub use crate::checks::case::Sighting;
+use crate::checks::case::Sighting;
 
 /// A range of serials that was observed with an order, and the first op that observed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +63,7 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
         match &mut furthest {
             Some(other) if other.series == claim.series && claim.first < other.end => {
                 if other.order != claim.order {
-                    finding.violated(&named([other.op, claim.op]), None, || {
+                    finding.violated(&op_ids([other.op, claim.op]), None, || {
                         let (one, two) = (order_text(other.order), order_text(claim.order));
                         let (series, number) = (series_text(claim.series), claim.first);
                         format!("serial {series}/{number} was reported both for order {one} and for order {two}")
@@ -81,13 +79,13 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
     finding
 }
 
-fn named(ops: [u64; 2]) -> Vec<u64> {
+fn op_ids(ops: [u64; 2]) -> Vec<u64> {
     ops.into_iter().filter(|op| *op != IN_A_SCAN).collect()
 }
 
 /// Checks that each order of the shard always has the same serials, and each stamp one document.
 #[must_use]
-pub fn an_order_has_its_serials(case: &Case) -> Finding {
+pub fn serials_are_stable(case: &Case) -> Finding {
     let mut finding = finding();
     let mut ranges: Map<OrderId, Sighting> = case.lot.map();
     for &sighting in &case.sightings {
@@ -97,7 +95,7 @@ pub fn an_order_has_its_serials(case: &Case) -> Finding {
         }
         let first = *ranges.entry(sighting.order).or_insert(sighting);
         if (first.series, first.first, first.quantity) != (sighting.series, sighting.first, sighting.quantity) {
-            finding.violated(&named([first.op, sighting.op]), None, || {
+            finding.violated(&op_ids([first.op, sighting.op]), None, || {
                 let order = order_text(sighting.order);
                 format!(
                     "order {order} was reported both with serials from {} and with serials from {}",
@@ -106,7 +104,7 @@ pub fn an_order_has_its_serials(case: &Case) -> Finding {
             });
         }
     }
-    one_document_a_stamp(case, &mut finding);
+    one_document_per_stamp(case, &mut finding);
     finding.unsure_if_empty("no serial was ever seen")
 }
 
@@ -149,7 +147,7 @@ fn bindings(case: &Case) -> Vec<Binding> {
 }
 
 /// A stamp stays on one document, and a document has one stamp per order.
-fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
+fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
     let mut by_stamp: Map<(SeriesCode, u64), Binding> = Map::default();
     let mut by_document: Map<(OrderId, Digest), Binding> = Map::default();
     for binding in bindings(case) {
@@ -157,13 +155,13 @@ fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
         let first = *by_stamp.entry(binding.stamp).or_insert(binding);
         let (series, number) = (series_text(binding.stamp.0), binding.stamp.1);
         if first.document != binding.document {
-            finding.violated(&named([first.op, binding.op]), None, || {
+            finding.violated(&op_ids([first.op, binding.op]), None, || {
                 format!("serial {series}/{number} was reported on two documents")
             });
         }
         let first = *by_document.entry((binding.order, binding.document)).or_insert(binding);
         if first.stamp != binding.stamp {
-            finding.violated(&named([first.op, binding.op]), None, || {
+            finding.violated(&op_ids([first.op, binding.op]), None, || {
                 let order = order_text(binding.order);
                 format!("a document of order {order} was reported both with serial {} and with {number}", first.stamp.1)
             });
@@ -174,12 +172,12 @@ fn one_document_a_stamp(case: &Case, finding: &mut Finding) {
 #[must_use]
 pub fn no_phantom_serial(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::NoPhantomSerials);
-    let known = Known::of(case);
+    let known = Requested::of(case);
     let mut folded: Option<((SeriesCode, u64, u32), CodesSeen)> = None;
     let evidence = case.evidence;
     let lacks_calls = evidence.history_is_cut || evidence.lacks_calls;
     let mut unasked = 0;
-    let beyond_the_codes = beyond_the_codes(case);
+    let beyond_the_codes = calls_beyond_code_budget(case);
     for &sighting in &case.sightings {
         finding.checked += 1;
         let name =
@@ -187,8 +185,8 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
         match known.phantom(&sighting) {
             None => {}
             // The request may be in the missing part of the history.
-            Some(Phantom::Unasked(_)) if lacks_calls => unasked += 1,
-            Some(Phantom::Unasked(why) | Phantom::Outside(why)) => {
+            Some(Phantom::NotRequested(_)) if lacks_calls => unasked += 1,
+            Some(Phantom::NotRequested(why) | Phantom::Outside(why)) => {
                 finding.violated(&sighting.ops(), None, || format!("{}: {why}", name()));
             }
         }
@@ -206,19 +204,19 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
         }
     }
     finding.doubt(unasked, "serials may belong to calls that are missing from the history");
-    stamped_codes(case, &mut finding);
-    verdicts_on_codes(case, &mut finding);
+    check_stamped_codes(case, &mut finding);
+    check_verifications(case, &mut finding);
     finding.unsure_if_empty("no serial was ever seen")
 }
 
 /// The ids of the shard's calls whose batch had exceeded its budget of printed codes.
-fn beyond_the_codes(case: &Case) -> Set<u64> {
+fn calls_beyond_code_budget(case: &Case) -> Set<u64> {
     let beyond = case.lot.ops.iter().filter(|op| case.evidence.beyond_the_codes.contains(&op.nth));
     beyond.map(Op::id).collect()
 }
 
 /// The response to a stamp request must carry the serial's printed code.
-fn stamped_codes(case: &Case, finding: &mut Finding) {
+fn check_stamped_codes(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
             let Outcome::Written(written) = &answer.outcome else { continue };
@@ -235,7 +233,7 @@ fn stamped_codes(case: &Case, finding: &mut Finding) {
 }
 
 /// Verification must not report a genuine code as forged, nor a forged one as anything else.
-fn verdicts_on_codes(case: &Case, finding: &mut Finding) {
+fn check_verifications(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         let Request::VerifySerial { code, .. } = &op.invoke.request else { continue };
         for answer in &op.answers {
@@ -255,18 +253,18 @@ fn verdicts_on_codes(case: &Case, finding: &mut Finding) {
 /// The reason why a serial should not exist.
 enum Phantom {
     /// No call asked for it.
-    Unasked(&'static str),
+    NotRequested(&'static str),
     Outside(&'static str),
 }
 
 /// The orders and series that the tool requested.
-struct Known<'a> {
+struct Requested<'a> {
     /// The quantities that were requested for each order.
     orders: Map<OrderId, SmallVec<[u32; 2]>>,
     series: &'a Map<SeriesCode, (u64, u64)>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> Requested<'a> {
     fn of(case: &Case<'a>) -> Self {
         let mut orders: Map<OrderId, SmallVec<[u32; 2]>> = case.lot.map();
         for op in &case.lot.ops {
@@ -278,7 +276,7 @@ impl<'a> Known<'a> {
     }
 
     fn phantom(&self, sighting: &Sighting) -> Option<Phantom> {
-        let unasked = |why| Some(Phantom::Unasked(why));
+        let unasked = |why| Some(Phantom::NotRequested(why));
         let Some(quantities) = self.orders.get(&sighting.order) else { return unasked("no client placed this order") };
         let Some((first, capacity)) = self.series.get(&sighting.series) else { return unasked("no client opened this series") };
         // The end is exclusive on both sides: the last number may be the series' last.
@@ -354,13 +352,13 @@ mod tests {
 
     /// Counts violations and inconclusive reasons.
     fn phantoms(evidence: &Evidence, ops: Vec<Op>) -> (u64, usize) {
-        let finding = fixtures::judged(evidence, &fixtures::lot(ops), no_phantom_serial);
+        let finding = fixtures::run_check(evidence, &fixtures::shard(ops), no_phantom_serial);
         (finding.violations, finding.inconclusive.len())
     }
 
     #[test]
     fn order_claims_its_observed_serials() {
-        let claimed = fixtures::of_case(&opened(3), &fixtures::lot(vec![issue(genuine())]), claims);
+        let claimed = fixtures::with_case(&opened(3), &fixtures::shard(vec![issue(genuine())]), claims);
         assert_eq!(claimed, [claim((FIRST_NUMBER, FIRST_NUMBER + 3), 1, 7)]);
     }
 

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::recovery::{self, WINDOW_NS};
 use super::timeline::{self, Acknowledged};
 use crate::checks::Evidence;
-use crate::checks::evidence::Ended;
+use crate::checks::evidence::OutcomeKind;
 use crate::history::{FaultStage, NodeRole, Text};
 use crate::util::stats::MS;
 use crate::util::stats::{Spread, ms};
@@ -78,7 +78,7 @@ struct Steps {
 #[must_use]
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
-    let felt = Felt::of(evidence, writes);
+    let felt = Impact::of(evidence, writes);
     let healthy: BTreeMap<u32, u64> =
         timeline::windows(evidence).iter().filter_map(|window| Some((window.fault, window.healthy_ns?))).collect();
     let fired: BTreeSet<u64> = steps.values().filter_map(|steps| steps.injected_ns).collect();
@@ -129,10 +129,10 @@ fn steps(evidence: &Evidence) -> BTreeMap<u32, Steps> {
 }
 
 /// The observations of clients and nodes, each sorted by time.
-struct Felt<'a> {
+struct Impact<'a> {
     evidence: &'a Evidence,
     /// End times of calls that were unknown or not done.
-    broken_ns: Vec<u64>,
+    failed_ns: Vec<u64>,
     /// Times at which a term was seen to have a leader, with that term.
     led: Vec<(u64, u64)>,
     writes: &'a [Acknowledged],
@@ -140,10 +140,10 @@ struct Felt<'a> {
     quick_ns: Option<u64>,
 }
 
-impl<'a> Felt<'a> {
+impl<'a> Impact<'a> {
     fn of(evidence: &'a Evidence, writes: &'a [Acknowledged]) -> Self {
         let calls = || evidence.moments.iter().filter(|call| call.ended_ns != u64::MAX);
-        let broken = calls().filter(|call| matches!(call.ended, Ended::Unknown | Ended::NotDone));
+        let broken = calls().filter(|call| matches!(call.ended, OutcomeKind::Unknown | OutcomeKind::NotDone));
         let mut broken_ns: Vec<u64> = broken.map(|call| call.ended_ns).collect();
         broken_ns.sort_unstable();
         let leaders = evidence.statuses.iter().filter(|sample| sample.role == NodeRole::Leader);
@@ -151,13 +151,13 @@ impl<'a> Felt<'a> {
         let answers = written.filter_map(|call| Some((call.known_ns, evidence.log.entry(call.index)?.term)));
         let mut led: Vec<(u64, u64)> = leaders.map(|sample| (sample.at_ns, sample.term)).chain(answers).collect();
         led.sort_unstable();
-        let quick_ns = recovery::quick_ns(evidence, writes);
-        Self { evidence, broken_ns, led, writes, quick_ns }
+        let quick_ns = recovery::normal_latency_ns(evidence, writes);
+        Self { evidence, failed_ns: broken_ns, led, writes, quick_ns }
     }
 
     fn fill(&self, times: &mut FaultTimes, fired_ns: u64, until_ns: u64, term: u64, healthy_ns: Option<u64>) {
         let after = |at_ns: u64| ms(at_ns - fired_ns);
-        let broken_ns = self.broken_ns[self.broken_ns.partition_point(|at_ns| *at_ns < fired_ns)..].first().copied();
+        let broken_ns = self.failed_ns[self.failed_ns.partition_point(|at_ns| *at_ns < fired_ns)..].first().copied();
         let led = &self.led[self.led.partition_point(|(at_ns, _)| *at_ns < fired_ns)..];
         let led_ns = led.iter().find(|(_, seen)| *seen > term).map(|(at_ns, _)| *at_ns);
         let in_time = |at_ns: &u64| *at_ns < until_ns;
@@ -167,8 +167,7 @@ impl<'a> Felt<'a> {
         let Some(healthy_ns) = healthy_ns else { return };
         let Some(write_ns) = self.first_write(fired_ns, healthy_ns).filter(in_time) else { return };
         times.writes_after_ms = Some(after(write_ns));
-        times.recovered_after_ms =
-            self.quick_from(fired_ns, healthy_ns, until_ns).map(|quick_ns| after(quick_ns.max(write_ns)));
+        times.recovered_after_ms = self.fast_from(fired_ns, healthy_ns, until_ns).map(|quick_ns| after(quick_ns.max(write_ns)));
     }
 
     fn first_write(&self, fired_ns: u64, healthy_ns: u64) -> Option<u64> {
@@ -177,12 +176,12 @@ impl<'a> Felt<'a> {
     }
 
     /// The start of the first fast second. `None` if there is none, or the rate is too low to tell.
-    fn quick_from(&self, fired_ns: u64, healthy_ns: u64, until_ns: u64) -> Option<u64> {
+    fn fast_from(&self, fired_ns: u64, healthy_ns: u64, until_ns: u64) -> Option<u64> {
         let quick_ns = self.quick_ns?;
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));
         let mut start_ns = healthy_ns;
         while start_ns <= last_ns {
-            if recovery::is_quick(self.evidence, self.writes, fired_ns, start_ns, quick_ns) == Some(true) {
+            if recovery::is_fast_second(self.evidence, self.writes, fired_ns, start_ns, quick_ns) == Some(true) {
                 return Some(start_ns);
             }
             start_ns += STEP_NS;
@@ -218,18 +217,18 @@ mod tests {
     use super::*;
     use smallvec::smallvec;
 
-    use crate::checks::evidence::{Answered, Moment, Op};
+    use crate::checks::evidence::{Answered, CallSummary, Op};
     use crate::history::{
         Bounds, FaultEvent, Invoke, OpId, Outcome, Place, ProcessEvent, ProcessStep, Purpose, Receipt, Request, RunFacts,
         StatusSample, WriteAnswer, Written,
     };
 
     /// A write with its send and response times in milliseconds.
-    fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> Moment {
+    fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {
         let (at_ns, request) = (sent_ms * MS, Request::CancelOrder { order: [0; 16] });
         let purpose = Purpose::Traffic;
         let invoke = Invoke { op: OpId(sent_ms), at_ns, intended_ns: at_ns, session: 1, node: 1, purpose, batch: 0, request };
-        Moment::of(&Op { nth: 0, invoke, answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }] })
+        CallSummary::of(&Op { nth: 0, invoke, answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }] })
     }
 
     fn times(evidence: &Evidence) -> Vec<FaultTimes> {

@@ -8,7 +8,7 @@ use crate::limits;
 use crate::util::stats::MS;
 
 /// The reason, if any, why slowness in `window` may be due to the tool or the machine.
-pub(crate) fn tool_was_late(evidence: &Evidence, window: Range<u64>) -> Option<String> {
+pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<String> {
     if !evidence.moments.iter().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {
         return Some("no write was sent in that period".into());
     }

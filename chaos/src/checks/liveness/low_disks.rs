@@ -7,17 +7,17 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::harness_lag::tool_was_late;
+use super::harness_lag::lag_excuse;
 use super::recovery::due_ns;
 use super::timeline::Window;
-use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding};
 use crate::history::{FaultStage, Purpose};
 use crate::scenario::FaultKind;
 
-pub(crate) fn are_answered(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
+pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for window in windows.iter().filter(|window| *window.kind == *FaultKind::LowDiskAll.name()) {
-        let Some(during) = without_room_anywhere(evidence, window.fault) else { continue };
+        let Some(during) = all_disks_low(evidence, window.fault) else { continue };
         // A new leader accepts orders until it has learnt the state of the other disks.
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
@@ -25,14 +25,14 @@ pub(crate) fn are_answered(evidence: &Evidence, windows: &[Window], finding: &mu
             finding.unsure(format!("fault {}: an election or another fault interfered", window.fault));
             continue;
         }
-        for asked in [Asked::NewOrder, Asked::Payment] {
-            have_their_answer(evidence, window.fault, &during, asked, finding);
+        for asked in [RequestKind::NewOrder, RequestKind::Payment] {
+            check_calls(evidence, window.fault, &during, asked, finding);
         }
     }
 }
 
 /// The period from when every node had noticed its low disk until the first had space again.
-fn without_room_anywhere(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
+fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
     let times = |stage| {
         evidence.faults.iter().filter(move |event| (event.fault, event.stage) == (fault, stage)).map(|event| event.at_ns)
     };
@@ -42,13 +42,13 @@ fn without_room_anywhere(evidence: &Evidence, fault: u32) -> Option<Range<u64>> 
 /// For each call that is sent early enough, some call of its kind gets the correct response within
 /// `bounds.first_success`. Deliberate duplicates prove nothing, nor does a batched order, which may
 /// be admitted together with a payment.
-fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: Asked, finding: &mut Finding) {
-    let (bound_ms, is_order) = (evidence.facts.bounds.first_success_ms, asked == Asked::NewOrder);
-    let counts = |call: &&Moment| {
+fn check_calls(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: RequestKind, finding: &mut Finding) {
+    let (bound_ms, is_order) = (evidence.facts.bounds.first_success_ms, asked == RequestKind::NewOrder);
+    let counts = |call: &&CallSummary| {
         call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && !(is_order && call.in_batch)
     };
     let sent = || evidence.moments.iter().filter(|call| during.contains(&call.invoked_ns)).filter(counts);
-    let is_right = |call: &&Moment| if is_order { call.known == Known::DiskLow } else { call.is_written() };
+    let is_right = |call: &&CallSummary| if is_order { call.known == Known::DiskLow } else { call.is_written() };
     let right_ns: BTreeSet<u64> = sent().filter(is_right).map(|call| call.known_ns).collect();
     let what = if is_order { "new order was rejected with DISK_LOW" } else { "payment was accepted" };
     let mut has_shown = right_ns.range(during.clone()).next().is_some();
@@ -73,7 +73,7 @@ fn have_their_answer(evidence: &Evidence, fault: u32, during: &Range<u64>, asked
             }
             // A late correct response misses an objective. No correct response at all violates
             // safety.
-            match (right_ns.is_empty(), tool_was_late(evidence, within)) {
+            match (right_ns.is_empty(), lag_excuse(evidence, within)) {
                 (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
                 (true, Some(excuse)) => finding.unsure(format!("{why}; but {excuse}")),
                 (true, None) => finding.violated(&[call.op.into()], None, || why),
@@ -94,8 +94,8 @@ mod tests {
     use crate::history::{Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer};
     use crate::util::stats::MS;
 
-    fn order(times_ms: [u64; 2], reason: &str) -> Moment {
-        Moment::of(&fixtures::call(
+    fn order(times_ms: [u64; 2], reason: &str) -> CallSummary {
+        CallSummary::of(&fixtures::call(
             1,
             times_ms.map(|ms| ms * MS),
             fixtures::place(3),
@@ -103,13 +103,13 @@ mod tests {
         ))
     }
 
-    fn refused() -> Moment {
+    fn refused() -> CallSummary {
         order([1_000, 1_001], "DISK_LOW")
     }
 
-    fn payment(times_ms: [u64; 2]) -> Moment {
+    fn payment(times_ms: [u64; 2]) -> CallSummary {
         let taken = fixtures::written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
-        Moment::of(&fixtures::call(2, times_ms.map(|ms| ms * MS), fixtures::pay("one"), taken))
+        CallSummary::of(&fixtures::call(2, times_ms.map(|ms| ms * MS), fixtures::pay("one"), taken))
     }
 
     fn fault(fault: u32, kind: &str) -> Vec<FaultEvent> {
@@ -127,21 +127,21 @@ mod tests {
     }
 
     /// Every disk is low from 1 s to 4 s. The bound is 2 s.
-    fn low(moments: &[Moment]) -> Evidence {
+    fn low(moments: &[CallSummary]) -> Evidence {
         let facts = RunFacts { bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() }, ..RunFacts::default() };
         Evidence { moments: moments.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
     }
 
     /// Counts checks, violations and inconclusive reasons.
-    fn judged(evidence: &Evidence) -> (u64, u64, usize) {
+    fn check(evidence: &Evidence) -> (u64, u64, usize) {
         let mut finding = Finding::new("V14", "");
-        are_answered(evidence, &windows(evidence), &mut finding);
+        check_responses(evidence, &windows(evidence), &mut finding);
         (finding.checked, finding.violations, finding.inconclusive.len())
     }
 
     #[test]
     fn new_orders_get_disk_low_in_time() {
-        let with = |order| judged(&low(&[order, payment([1_000, 1_010])]));
+        let with = |order| check(&low(&[order, payment([1_000, 1_010])]));
         assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
         assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
         assert_eq!(["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))), [(2, 1, 0); 2]);
@@ -149,31 +149,31 @@ mod tests {
 
     #[test]
     fn late_refusal_misses_an_objective_and_wrong_refusal_violates_safety() {
-        let safety_violations = |orders: &[Moment]| {
+        let safety_violations = |orders: &[CallSummary]| {
             let evidence = low(&[orders, &[payment([1_000, 1_010])]].concat());
             let mut finding = Finding::new("V14", "");
-            are_answered(&evidence, &windows(&evidence), &mut finding);
+            check_responses(&evidence, &windows(&evidence), &mut finding);
             (finding.objectives.violations, finding.safety_violations())
         };
         let late = order([1_000, 3_001], "DISK_LOW");
         assert_eq!(safety_violations(&[late]), (1, 0));
         assert_eq!(safety_violations(&[order([1_000, 1_001], "OVERLOADED")]), (0, 1));
-        assert_eq!(safety_violations(&[late, Moment { known: Known::Executed, ..refused() }]), (1, 1));
+        assert_eq!(safety_violations(&[late, CallSummary { known: Known::Executed, ..refused() }]), (1, 1));
     }
 
     #[test]
     fn no_single_order_is_accepted() {
         let with = |in_batch| {
-            judged(&low(&[refused(), Moment { known: Known::Executed, in_batch, ..refused() }, payment([1_000, 1_010])]))
+            check(&low(&[refused(), CallSummary { known: Known::Executed, in_batch, ..refused() }, payment([1_000, 1_010])]))
         };
         assert_eq!([with(false), with(true)], [(3, 1, 0), (2, 0, 0)]);
     }
 
     #[test]
     fn payment_is_accepted_while_disks_are_low() {
-        let with = |payment| judged(&low(&[refused(), payment]));
+        let with = |payment| check(&low(&[refused(), payment]));
         assert_eq!([with(payment([2_000, 4_000])), with(payment([2_000, 4_001]))], [(2, 0, 0), (2, 1, 0)]);
-        assert_eq!(with(Moment { in_batch: true, ..payment([2_000, 2_010]) }), (2, 0, 0));
+        assert_eq!(with(CallSummary { in_batch: true, ..payment([2_000, 2_010]) }), (2, 0, 0));
         assert_eq!(
             [with(payment([2_001, 2_010])), with(payment([2_001, 4_001]))],
             [(1, 0, 0), (1, 0, 1)],
@@ -184,9 +184,9 @@ mod tests {
 
     #[test]
     fn earlier_or_duplicate_payment_does_not_excuse_a_rejected_one() {
-        let rejected = Moment { known: Known::NotInTime, ..payment([1_500, 1_900]) };
-        let beside = |other| judged(&low(&[refused(), rejected, other])).1;
-        let later = |purpose| beside(Moment { purpose, ..payment([2_500, 2_510]) });
+        let rejected = CallSummary { known: Known::NotInTime, ..payment([1_500, 1_900]) };
+        let beside = |other| check(&low(&[refused(), rejected, other])).1;
+        let later = |purpose| beside(CallSummary { purpose, ..payment([2_500, 2_510]) });
         assert_eq!([beside(payment([1_000, 1_010])), later(Purpose::Duplicate), later(Purpose::Retry)], [1, 1, 0]);
     }
 
@@ -198,16 +198,16 @@ mod tests {
                 term,
                 ..StatusSample::default()
             });
-            judged(&Evidence { statuses: statuses.to_vec(), ..low(&[refused(), payment([1_000, 1_010])]) })
+            check(&Evidence { statuses: statuses.to_vec(), ..low(&[refused(), payment([1_000, 1_010])]) })
         };
         assert_eq!([3_999, 4_000].map(sampled), [(0, 0, 1), (2, 0, 0)]);
         let faults = [fault(1, "low-disk-all"), fault(2, "isolate-leader")].concat();
-        assert_eq!(judged(&Evidence { faults, ..low(&[]) }), (0, 0, 1));
+        assert_eq!(check(&Evidence { faults, ..low(&[]) }), (0, 0, 1));
     }
 
     #[test]
     fn one_low_disk_requires_no_rejections() {
-        assert_eq!(judged(&Evidence { faults: fault(1, "low-disk-leader"), ..low(&[]) }), (0, 0, 0));
+        assert_eq!(check(&Evidence { faults: fault(1, "low-disk-leader"), ..low(&[]) }), (0, 0, 0));
     }
 
     #[test]

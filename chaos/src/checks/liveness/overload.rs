@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::harness_lag::{share_on_time, tool_was_late};
-use super::shedding::payments_are_let_in;
-use crate::checks::evidence::{Asked, Known, Moment};
+use super::harness_lag::{lag_excuse, share_on_time};
+use super::shedding::payments_are_admitted;
+use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{Phase, Purpose};
 use crate::limits;
@@ -46,9 +46,9 @@ pub struct Goodput {
 pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::Overload);
     let share = evidence.facts.bounds.goodput_share;
-    payments_are_let_in(evidence, share.is_some(), &mut finding);
+    payments_are_admitted(evidence, share.is_some(), &mut finding);
     if let Some(share) = share {
-        judge_goodput(evidence, share, &mut finding);
+        check_goodput(evidence, share, &mut finding);
     }
     finding
 }
@@ -60,28 +60,28 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
     let surge = surge(evidence)?;
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
     let (warm_up_ns, surge) = (surge.start.saturating_sub(arrivals.start), counted(&surge));
-    let of = |asked, at_ns: fn(&Moment) -> u64, counts: fn(&Moment) -> bool| {
+    let of = |asked, at_ns: fn(&CallSummary) -> u64, counts: fn(&CallSummary) -> bool| {
         let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
         let mut times: Vec<u64> = calls.map(at_ns).collect();
         times.sort_unstable();
         times
     };
-    let issues = of(Asked::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
-    let offered = of(Asked::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
+    let issues = of(RequestKind::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
+    let offered = of(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
     Some(Goodput {
-        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns).max(pace(&issues, arrivals.start))),
+        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start))),
         surge_per_s: tenths(per_s(&issues, &surge)),
         offered_per_s: tenths(per_s(&offered, &surge)),
     })
 }
 
-fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
+fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
     let (Some(surge), Some(goodput)) = (surge(evidence), goodput(evidence)) else {
         finding.unsure("the history does not record all phases of the run");
         return;
     };
     finding.checked += 1;
-    let is_shed = |call: &&Moment| call.asked == Asked::NewOrder && call.known == Known::Shed;
+    let is_shed = |call: &&CallSummary| call.asked == RequestKind::NewOrder && call.known == Known::Shed;
     let has_shed = evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
     if !has_shed {
         finding.unsure("no order was shed, so there was no overload");
@@ -91,7 +91,7 @@ fn judge_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
         let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered; the peak was {peak_per_s}");
         let counted = counted(&surge);
         let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
-        finding.missed_unless(tool_was_late(evidence, counted).filter(|_| is_explained), &[], why);
+        finding.missed_unless(lag_excuse(evidence, counted).filter(|_| is_explained), &[], why);
     }
     if has_shed && offered_per_s < OVERLOAD * peak_per_s {
         finding.unmeasured(format!(
@@ -117,10 +117,10 @@ fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
 }
 
 /// The rate during the capacity probe, or 0 if there was none.
-fn pace(times_ns: &[u64], arrivals_ns: u64) -> f64 {
+fn probed_capacity(times_ns: &[u64], arrivals_ns: u64) -> f64 {
     let Some(first_ns) = times_ns.first() else { return 0.0 };
     let after = |time: Duration| (first_ns + time.as_secs() * 1_000 * MS).min(arrivals_ns);
-    per_s(times_ns, &(after(limits::PACE_BEGINS)..after(limits::PACE_LASTS)))
+    per_s(times_ns, &(after(limits::CAPACITY_PROBE_WARM_UP)..after(limits::CAPACITY_PROBE_LENGTH)))
 }
 
 /// The rate of the best stretch of `length_ns` that lies entirely in `within`.
@@ -132,13 +132,13 @@ fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::evidence::Ended;
+    use crate::checks::evidence::OutcomeKind;
     use crate::history::MachineSync;
 
     const S: u64 = 1_000 * MS;
 
-    fn call(at_ns: u64, asked: Asked, known: Known) -> Moment {
-        Moment {
+    fn call(at_ns: u64, asked: RequestKind, known: Known) -> CallSummary {
+        CallSummary {
             invoked_ns: at_ns,
             intended_ns: at_ns,
             ended_ns: at_ns,
@@ -149,7 +149,7 @@ mod tests {
             node: 1,
             asked,
             purpose: Purpose::Traffic,
-            ended: Ended::Written,
+            ended: OutcomeKind::Written,
             known,
             in_batch: false,
         }
@@ -166,21 +166,21 @@ mod tests {
         for second in 0..30 {
             let count = issued_per_s(second);
             let at = |nth| second * S + nth * S / count;
-            evidence.moments.extend((0..count).map(|nth| call(at(nth), Asked::Payment, Known::Issued)));
+            evidence.moments.extend((0..count).map(|nth| call(at(nth), RequestKind::Payment, Known::Issued)));
             // Three times as many come as are served.
-            evidence.moments.extend((0..3 * count).map(|nth| call(at(nth / 3), Asked::NewOrder, Known::Shed)));
+            evidence.moments.extend((0..3 * count).map(|nth| call(at(nth / 3), RequestKind::NewOrder, Known::Shed)));
         }
         evidence
     }
 
-    fn judged(evidence: &Evidence) -> (u64, Vec<String>) {
+    fn check(evidence: &Evidence) -> (u64, Vec<String>) {
         let finding = overload_is_shed_in_order(evidence);
         (finding.violations, finding.inconclusive)
     }
 
     #[test]
     fn surge_rate_is_compared_with_the_peak() {
-        assert_eq!(judged(&run(|_| 100)), (0, vec![]));
+        assert_eq!(check(&run(|_| 100)), (0, vec![]));
         // Little is offered at first. Then the cluster reaches its capacity, but does not sustain
         // it.
         let falls_to = |rest| {
@@ -191,8 +191,8 @@ mod tests {
             })
         };
         assert_eq!(goodput(&falls_to(49)), Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 }));
-        assert_eq!(judged(&falls_to(89)), (1, vec![]));
-        assert_eq!(judged(&falls_to(90)), (0, vec![]));
+        assert_eq!(check(&falls_to(89)), (1, vec![]));
+        assert_eq!(check(&falls_to(90)), (0, vec![]));
     }
 
     #[test]
@@ -200,7 +200,7 @@ mod tests {
         let mut evidence = run(|second| if (2..10).contains(&second) { 100 } else { 67 });
         evidence.phases = vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
         assert_eq!(goodput(&evidence), Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 }));
-        assert_eq!(judged(&evidence), (1, vec![]));
+        assert_eq!(check(&evidence), (1, vec![]));
     }
 
     #[test]
@@ -210,7 +210,7 @@ mod tests {
             6..10 => 120,
             _ => 100,
         };
-        assert_eq!(judged(&run(catches_up)), (0, vec![]));
+        assert_eq!(check(&run(catches_up)), (0, vec![]));
     }
 
     /// Counts violations, and says whether the miss was excused, for a run that issues half of the
@@ -218,7 +218,7 @@ mod tests {
     fn of_half(alter: impl Fn(&mut Evidence)) -> (u64, bool) {
         let mut evidence = run(|second| if second < 12 { 100 } else { 45 });
         alter(&mut evidence);
-        let (violations, unsure) = judged(&evidence);
+        let (violations, unsure) = check(&evidence);
         (violations, unsure.iter().any(|why| why.contains("; but ")))
     }
 
@@ -248,7 +248,7 @@ mod tests {
     fn surge_without_shedding_is_inconclusive() {
         let mut evidence = run(|_| 100);
         evidence.moments.retain(|call| call.known != Known::Shed);
-        assert_eq!(judged(&evidence), (0, vec!["no order was shed, so there was no overload".to_owned()]));
+        assert_eq!(check(&evidence), (0, vec!["no order was shed, so there was no overload".to_owned()]));
     }
 
     #[test]
@@ -260,9 +260,9 @@ mod tests {
     fn overload_needs_twice_the_peak_and_shed_orders() {
         let offered = |count: u64, known| {
             let mut evidence = run(|_| 100);
-            evidence.moments.retain(|call| call.asked == Asked::Payment);
-            evidence.moments.extend((0..30 * count).map(|nth| call(nth * S / count, Asked::NewOrder, known)));
-            judged(&evidence).1
+            evidence.moments.retain(|call| call.asked == RequestKind::Payment);
+            evidence.moments.extend((0..30 * count).map(|nth| call(nth * S / count, RequestKind::NewOrder, known)));
+            check(&evidence).1
         };
         assert!(offered(200, Known::Shed).is_empty());
         assert_eq!(
@@ -275,7 +275,7 @@ mod tests {
     #[test]
     fn issues_after_the_surge_are_not_a_peak() {
         let mut evidence = run(|_| 100);
-        evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, Asked::Payment, Known::Issued)));
-        assert_eq!(judged(&evidence), (0, vec![]));
+        evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, RequestKind::Payment, Known::Issued)));
+        assert_eq!(check(&evidence), (0, vec![]));
     }
 }

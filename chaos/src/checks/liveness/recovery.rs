@@ -12,14 +12,14 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::harness_lag::tool_was_late;
+use super::harness_lag::lag_excuse;
 use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, windows, without_majority};
 use super::{low_disks, write_stalls};
-use crate::checks::evidence::{Known, Moment};
+use crate::checks::evidence::{CallSummary, Known};
 use crate::checks::replication::corruption::SIGKILL;
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{Bounds, FaultStage, ProcessStep, Purpose};
-use crate::scenario::{FaultKind, Hurt};
+use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::stats::MS;
 use crate::util::stats::percentile;
 
@@ -34,7 +34,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     let bounds = &evidence.facts.bounds;
     let windows = windows(evidence);
     let arrivals_end_ns = arrivals_end(evidence);
-    let quick_ns = quick_ns(evidence, writes);
+    let quick_ns = normal_latency_ns(evidence, writes);
     let (mut recovering, mut latencies) = (Vec::new(), 0);
     for (at, window) in windows.iter().enumerate() {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
@@ -49,13 +49,13 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
-            && let Some(is_quick) = quick_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
+            && let Some(is_quick) = is_fast_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
         {
             latencies += 1;
             if !is_quick {
                 let (quick_ms, bound_ms) = (quick_ns / MS, bounds.p99_recovery_ms);
                 let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
-                late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
+                record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
             }
         }
     }
@@ -66,12 +66,12 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     if latencies == 0 && !windows.is_empty() {
         finding.unmeasured("no fault left enough time or enough writes to test the scenario's bounds.p99_back");
     }
-    for (fault, pause) in write_stalls::too_long(evidence, writes, &windows, recovering) {
+    for (fault, pause) in write_stalls::find_stalls(evidence, writes, &windows, recovering) {
         let (pause_ms, bound_ms) = ((pause.end - pause.start) / MS, bounds.first_success_ms);
         let why = format!("no write succeeded for {pause_ms} ms although a majority was healthy; the bound is {bound_ms} ms");
-        late(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
+        record_miss(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
     }
-    low_disks::are_answered(evidence, &windows, &mut finding);
+    low_disks::check_responses(evidence, &windows, &mut finding);
     fresh_writes(evidence, &mut finding);
     finding
 }
@@ -88,7 +88,7 @@ fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, 
     if took_ns > bound_ms.saturating_mul(MS) {
         let took = first_ns.map_or("never".into(), |_| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
-        late(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
+        record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
     }
     first_ns.unwrap_or(u64::MAX)
 }
@@ -98,14 +98,14 @@ pub(crate) const fn due_ns(from_ns: u64, bound_ms: u64) -> u64 {
 }
 
 /// Records a missed bound. It counts against the system only if the tool was on time `during` it.
-fn late(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
-    finding.missed_unless(tool_was_late(evidence, during), &[], format!("fault {fault}: {why}"));
+fn record_miss(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
+    finding.missed_unless(lag_excuse(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
 /// The highest latency that counts as normal. `None` if there were no faults, or too few writes
 /// before them.
-pub(crate) fn quick_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
-    baseline(evidence, writes).map(|baseline_ns| quick(baseline_ns, &evidence.facts.bounds))
+pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
+    baseline(evidence, writes).map(|baseline_ns| latency_limit_ns(baseline_ns, &evidence.facts.bounds))
 }
 
 /// The 99th percentile from the warm-up to the first fault.
@@ -121,25 +121,25 @@ fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
 }
 
 #[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a latency, scaled")]
-fn quick(baseline_ns: u64, bounds: &Bounds) -> u64 {
+fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
     ((baseline_ns as f64 * bounds.p99_factor) as u64).max(bounds.p99_floor_ms.saturating_mul(MS))
 }
 
 /// Whether writes sent after the fault were fast again within the bound. `None` if the rate is too
 /// low to tell.
-fn quick_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
+fn is_fast_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
     let seconds = (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
-    let at_best = seconds.filter_map(|start_ns| is_quick(evidence, writes, fired_ns, start_ns, quick_ns)).max();
-    at_best.or_else(|| was_in_demand(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false))
+    let at_best = seconds.filter_map(|start_ns| is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns)).max();
+    at_best.or_else(|| had_enough_calls(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false))
 }
 
 /// Whether buyers sent twice as many new writes as a percentile needs, at times when the cluster
 /// had to serve them. If so, too few responses cannot be blamed on too few calls.
-fn was_in_demand(evidence: &Evidence, during: &Range<u64>) -> bool {
-    let is_new = |call: &&Moment| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
-    let excused = [without_majority(evidence), write_stalls::without_room(evidence)].concat();
-    let must_be_served = |call: &&Moment| !excused.iter().any(|time| time.contains(&call.invoked_ns));
+fn had_enough_calls(evidence: &Evidence, during: &Range<u64>) -> bool {
+    let is_new = |call: &&CallSummary| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
+    let excused = [without_majority(evidence), write_stalls::low_disk_periods(evidence)].concat();
+    let must_be_served = |call: &&CallSummary| !excused.iter().any(|time| time.contains(&call.invoked_ns));
     let sent = evidence.moments.iter().filter(is_new).filter(must_be_served).count() as u64;
     sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
@@ -147,7 +147,7 @@ fn was_in_demand(evidence: &Evidence, during: &Range<u64>) -> bool {
 /// Whether the second from `start_ns` is fast, both for the writes that completed in it and for
 /// those that were sent in it. The latter catches calls that are still waiting. `None` if there are
 /// too few responses to tell.
-pub(crate) fn is_quick(
+pub(crate) fn is_fast_second(
     evidence: &Evidence,
     writes: &[Acknowledged],
     fired_ns: u64,
@@ -163,13 +163,13 @@ pub(crate) fn is_quick(
 fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
     let sent = evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
-    let to_running = sent.filter(|call| call.is_write() && !is_kept_from_answering(evidence, call));
+    let to_running = sent.filter(|call| call.is_write() && !node_cannot_respond(evidence, call));
     p99(to_running.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
 }
 
 /// Whether the call's node was paused or starved of CPU, memory or descriptors when the call was
 /// sent. Such a node cannot even redirect it.
-fn is_kept_from_answering(evidence: &Evidence, call: &Moment) -> bool {
+fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
     let before = |stage| {
         evidence
             .faults
@@ -178,8 +178,12 @@ fn is_kept_from_answering(evidence: &Evidence, call: &Moment) -> bool {
     };
     let open =
         before(FaultStage::Injected).filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
-    open.filter_map(|fired| FaultKind::named(&fired.kind))
-        .any(|kind| matches!(kind.hurt(), Hurt::Pauses | Hurt::LimitsCpu | Hurt::LimitsMemory | Hurt::LimitsDescriptors))
+    open.filter_map(|fired| FaultKind::named(&fired.kind)).any(|kind| {
+        matches!(
+            kind.hurt(),
+            FaultEffect::Pauses | FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors
+        )
+    })
 }
 
 /// The p99 latency of the writes that completed in the second from `start_ns`. `None` if there are
@@ -203,7 +207,7 @@ fn p99(mut latencies_ns: Vec<u64>) -> Option<u64> {
 
 /// After the heal, every node accepts a write.
 fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
-    let fresh: Vec<&Moment> = evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
+    let fresh: Vec<&CallSummary> = evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
     finding.checked += fresh.len() as u64;
     for node in fresh.iter().map(|call| call.node).collect::<BTreeSet<_>>() {
         let there = fresh.iter().filter(|call| call.node == node);
@@ -224,7 +228,7 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
 
 /// Whether the call's node had died of SIGKILL, which the machine may have sent. Any other exit is
 /// the node's own failure.
-fn was_killed(evidence: &Evidence, call: &Moment) -> bool {
+fn was_killed(evidence: &Evidence, call: &CallSummary) -> bool {
     let last = evidence.processes.iter().rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
     last.is_some_and(|event| matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. }))
 }

@@ -40,7 +40,7 @@ impl Resource {
         }
     }
 
-    fn goes_with_the_process(self) -> bool {
+    fn is_per_process(self) -> bool {
         matches!(self, Self::MemoryKib | Self::Descriptors)
     }
 
@@ -123,7 +123,7 @@ pub fn growths(evidence: &Evidence) -> Vec<Growth> {
 
 fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> {
     let samples = evidence.footprints.get(&node)?;
-    if resource.goes_with_the_process() && samples.windows(2).any(|pair| pair[0].1.pid != pair[1].1.pid) {
+    if resource.is_per_process() && samples.windows(2).any(|pair| pair[0].1.pid != pair[1].1.pid) {
         return None;
     }
     let from_ns = evidence.phase_start(Phase::Faults)?;
@@ -172,7 +172,7 @@ mod tests {
         evidence
     }
 
-    fn judged(alter: impl Fn(u64, &mut Footprint)) -> Finding {
+    fn check(alter: impl Fn(u64, &mut Footprint)) -> Finding {
         nothing_grows(&run(alter)).unwrap()
     }
 
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn filling_caches_purged_logs_and_new_orders_are_not_growth() {
-        let found = judged(|at, taken| {
+        let found = check(|at, taken| {
             taken.resident_bytes += at.min(30) << 22;
             taken.log_bytes += (at % 10) << 22;
         });
@@ -198,10 +198,10 @@ mod tests {
     #[test]
     fn each_leak_is_named() {
         for (found, told) in [
-            (judged(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
-            (judged(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 file descriptors"),
-            (judged(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
-            (judged(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger per order"),
+            (check(|at, taken| taken.resident_bytes += at << 20), "→ 178,176 KiB of memory"),
+            (check(|at, taken| taken.descriptors += at / 3), "54 → 64 → 74 file descriptors"),
+            (check(|at, taken| taken.log_bytes += at << 20), "→ 106,496 KiB of log"),
+            (check(|at, taken| taken.ledger_bytes += 50 * at * at), "bytes of ledger per order"),
         ] {
             assert!(found.violations == 1 && found.shown[0].text.ends_with(told), "{found:?}");
         }
@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn restart_makes_memory_and_descriptors_inconclusive() {
-        let found = judged(|at, taken| taken.pid += u32::from(at > 60));
+        let found = check(|at, taken| taken.pid += u32::from(at > 60));
         assert_eq!((found.checked, found.violations, found.inconclusive.len()), (2, 0, 2));
     }
 

@@ -6,7 +6,7 @@
 //! once, sooner than any admitted order completes, so no order can start and finish in the
 //! meantime. The evidence is therefore an order that was sent to the node shortly *before* the
 //! payment. The capacity that it found was available to the payment too, unless the gap between the
-//! two limits, tens of thousands of commands, filled within [`FILLED_BY_NOBODY_NS`].
+//! two limits, tens of thousands of commands, filled within [`EVIDENCE_WINDOW_NS`].
 //!
 //! An order that was sent after the payment proves nothing: when a leader is lost, all pending
 //! requests are rejected and capacity is free at once. Nor does a batch on a stream, which does not
@@ -15,7 +15,7 @@
 //! A payment that times out in the queue is rejected only at its deadline. The evidence for it is
 //! an order that was sent later and completed earlier.
 
-use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding};
 use crate::util::stats::MS;
 
@@ -23,37 +23,37 @@ use crate::util::stats::MS;
 /// evidence. The gap between the two limits cannot fill this fast. For this system's 38,000
 /// commands it would take 150,000 a second, thirty times its peak; for the 13,000 between orders
 /// and stamps, still ten times.
-const FILLED_BY_NOBODY_NS: u64 = 250 * MS;
+const EVIDENCE_WINDOW_NS: u64 = 250 * MS;
 
 /// `is_overload` means that the scenario offers more load than can be served, all of it new orders.
-pub(crate) fn payments_are_let_in(evidence: &Evidence, is_overload: bool, finding: &mut Finding) {
-    let calls = || evidence.moments.iter().filter(|call| stands_above_new_orders(call));
+pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, finding: &mut Finding) {
+    let calls = || evidence.moments.iter().filter(|call| outranks_new_orders(call));
     finding.checked += calls().count() as u64;
     // In other drills, a payment may time out at a leader whose disk or process has stalled.
-    let timed_out = |call: &Moment| call.known == Known::NotInTime && call.asked == Asked::Payment;
-    let is_rejected = |call: &&Moment| call.known == Known::Shed || is_overload && timed_out(call);
+    let timed_out = |call: &CallSummary| call.known == Known::NotInTime && call.asked == RequestKind::Payment;
+    let is_rejected = |call: &&CallSummary| call.known == Known::Shed || is_overload && timed_out(call);
     if calls().any(|call| is_rejected(&call)) {
-        let orders = LetIn::of(&evidence.moments);
-        calls().filter(is_rejected).for_each(|call| let_in(call, &orders, is_overload, finding));
+        let orders = AdmittedOrders::of(&evidence.moments);
+        calls().filter(is_rejected).for_each(|call| check_rejected_call(call, &orders, is_overload, finding));
     }
     if is_overload {
-        counted_by_nodes(evidence, finding);
+        check_shed_metrics(evidence, finding);
     }
 }
 
 /// Whether the call outranks new orders. A write other than a payment does so only outside a batch.
-const fn stands_above_new_orders(call: &Moment) -> bool {
+const fn outranks_new_orders(call: &CallSummary) -> bool {
     match call.asked {
-        Asked::Payment => true,
-        Asked::OtherWrite => !call.in_batch,
+        RequestKind::Payment => true,
+        RequestKind::OtherWrite => !call.in_batch,
         _ => false,
     }
 }
 
 /// Checks one call that was shed or timed out.
-fn let_in(call: &Moment, orders: &LetIn, is_overload: bool, finding: &mut Finding) {
+fn check_rejected_call(call: &CallSummary, orders: &AdmittedOrders, is_overload: bool, finding: &mut Finding) {
     let (id, node) = (u64::from(call.op), call.node);
-    let (is_shed, is_payment) = (call.known == Known::Shed, call.asked == Asked::Payment);
+    let (is_shed, is_payment) = (call.known == Known::Shed, call.asked == RequestKind::Payment);
     let (order, when) = match is_shed {
         true => (orders.before(call), "was sent just before it"),
         false => (orders.meanwhile(call), "was sent after it"),
@@ -72,7 +72,7 @@ fn let_in(call: &Moment, orders: &LetIn, is_overload: bool, finding: &mut Findin
 
 /// Covers what the tool may not have seen: a gateway's notification that another node forwarded, or
 /// a call whose response was lost.
-fn counted_by_nodes(evidence: &Evidence, finding: &mut Finding) {
+fn check_shed_metrics(evidence: &Evidence, finding: &mut Finding) {
     for (node, shed) in &evidence.facts.payments_shed {
         if *shed > 0 {
             finding.violated(&[], None, || format!("the metrics of node {node} count {shed} shed calls with payments"));
@@ -81,23 +81,23 @@ fn counted_by_nodes(evidence: &Evidence, finding: &mut Finding) {
 }
 
 /// Unbatched new orders that were executed, sorted by node and send time.
-struct LetIn<'a>(Vec<&'a Moment>);
+struct AdmittedOrders<'a>(Vec<&'a CallSummary>);
 
-impl<'a> LetIn<'a> {
-    fn of(moments: &'a [Moment]) -> Self {
-        let is_admitted = |call: &&Moment| {
-            call.asked == Asked::NewOrder && !call.in_batch && matches!(call.known, Known::Executed | Known::Replayed)
+impl<'a> AdmittedOrders<'a> {
+    fn of(moments: &'a [CallSummary]) -> Self {
+        let is_admitted = |call: &&CallSummary| {
+            call.asked == RequestKind::NewOrder && !call.in_batch && matches!(call.known, Known::Executed | Known::Replayed)
         };
-        let mut orders: Vec<&Moment> = moments.iter().filter(is_admitted).collect();
+        let mut orders: Vec<&CallSummary> = moments.iter().filter(is_admitted).collect();
         orders.sort_unstable_by_key(|order| (order.node, order.invoked_ns, order.ended_ns, order.op));
         Self(orders)
     }
 
     /// The last order that was sent to the same node no later than the payment, and within
-    /// [`FILLED_BY_NOBODY_NS`] of the payment's response.
-    fn before(&self, payment: &Moment) -> Option<&'a Moment> {
+    /// [`EVIDENCE_WINDOW_NS`] of the payment's response.
+    fn before(&self, payment: &CallSummary) -> Option<&'a CallSummary> {
         let until = self.0.partition_point(|order| (order.node, order.invoked_ns) <= (payment.node, payment.invoked_ns));
-        let earliest_ns = payment.ended_ns.saturating_sub(FILLED_BY_NOBODY_NS);
+        let earliest_ns = payment.ended_ns.saturating_sub(EVIDENCE_WINDOW_NS);
         let recent =
             self.0[..until].iter().rev().take_while(|order| order.node == payment.node && order.invoked_ns >= earliest_ns);
         // A replayed order needed no capacity.
@@ -105,7 +105,7 @@ impl<'a> LetIn<'a> {
     }
 
     /// The last order that was sent to the same node after the payment and completed before it.
-    fn meanwhile(&self, payment: &Moment) -> Option<&'a Moment> {
+    fn meanwhile(&self, payment: &CallSummary) -> Option<&'a CallSummary> {
         let (node, from, until) = (payment.node, payment.invoked_ns, payment.ended_ns);
         let at = self.0.partition_point(|order| (order.node, order.invoked_ns) < (node, from));
         let meanwhile = self.0[at..].iter().take_while(|order| order.node == node && order.invoked_ns <= until);
@@ -116,11 +116,11 @@ impl<'a> LetIn<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::evidence::Ended;
+    use crate::checks::evidence::OutcomeKind;
     use crate::history::Purpose;
 
-    fn call(op: u32, node: u16, asked: Asked, (sent_ms, ended_ms): (u64, u64), known: Known) -> Moment {
-        Moment {
+    fn call(op: u32, node: u16, asked: RequestKind, (sent_ms, ended_ms): (u64, u64), known: Known) -> CallSummary {
+        CallSummary {
             invoked_ns: sent_ms * MS,
             intended_ns: sent_ms * MS,
             ended_ns: ended_ms * MS,
@@ -131,28 +131,28 @@ mod tests {
             node,
             asked,
             purpose: Purpose::Traffic,
-            ended: Ended::NotDone,
+            ended: OutcomeKind::NotDone,
             known,
             in_batch: false,
         }
     }
 
-    fn order(node: u16, times_ms: (u64, u64), known: Known) -> Moment {
-        call(7, node, Asked::NewOrder, times_ms, known)
+    fn order(node: u16, times_ms: (u64, u64), known: Known) -> CallSummary {
+        call(7, node, RequestKind::NewOrder, times_ms, known)
     }
 
     /// The calls of each violation.
-    fn found(payment: Moment, orders: &[Moment], is_overload: bool) -> Vec<Vec<u64>> {
+    fn found(payment: CallSummary, orders: &[CallSummary], is_overload: bool) -> Vec<Vec<u64>> {
         let evidence = Evidence { moments: [&[payment], orders].concat(), ..Evidence::default() };
         let mut finding = Finding::new("V22", "");
-        payments_are_let_in(&evidence, is_overload, &mut finding);
+        payments_are_admitted(&evidence, is_overload, &mut finding);
         assert_eq!(finding.checked, 1);
         finding.shown.into_iter().map(|shown| shown.ops).collect()
     }
 
     /// A payment that is shed at once.
-    fn shed() -> Moment {
-        call(1, 2, Asked::Payment, (1_000, 1_001), Known::Shed)
+    fn shed() -> CallSummary {
+        call(1, 2, RequestKind::Payment, (1_000, 1_001), Known::Shed)
     }
 
     #[test]
@@ -164,21 +164,21 @@ mod tests {
     #[test]
     fn single_call_about_an_existing_order_outranks_new_orders() {
         let order = || order(2, (999, 1_900), Known::Executed);
-        let stamp = call(1, 2, Asked::OtherWrite, (1_000, 1_001), Known::Shed);
+        let stamp = call(1, 2, RequestKind::OtherWrite, (1_000, 1_001), Known::Shed);
         assert_eq!(found(stamp, &[order()], false), [[1, 7]]);
         assert_eq!(found(stamp, &[], true), Vec::<Vec<u64>>::new(), "capacity is not guaranteed for such calls");
-        let read = call(1, 2, Asked::Read, (1_000, 1_001), Known::Shed);
-        for other in [Moment { in_batch: true, ..stamp }, read] {
+        let read = call(1, 2, RequestKind::Read, (1_000, 1_001), Known::Shed);
+        for other in [CallSummary { in_batch: true, ..stamp }, read] {
             let evidence = Evidence { moments: vec![other, order()], ..Evidence::default() };
             let mut finding = Finding::new("V22", "");
-            payments_are_let_in(&evidence, false, &mut finding);
+            payments_are_admitted(&evidence, false, &mut finding);
             assert_eq!((finding.checked, finding.violations), (0, 0), "{other:?}");
         }
     }
 
     #[test]
     fn order_admitted_under_other_conditions_proves_nothing() {
-        let batch = Moment { in_batch: true, ..order(2, (999, 1_900), Known::Executed) };
+        let batch = CallSummary { in_batch: true, ..order(2, (999, 1_900), Known::Executed) };
         let rows = [
             (order(2, (999, 1_000), Known::Shed), "it was shed too"),
             (order(3, (999, 1_900), Known::Executed), "at another node"),
@@ -195,7 +195,7 @@ mod tests {
     #[test]
     fn under_overload_no_payment_is_shed_or_overtaken() {
         assert_eq!(found(shed(), &[], true), [[1]]);
-        let late = call(1, 2, Asked::Payment, (1_000, 6_000), Known::NotInTime);
+        let late = call(1, 2, RequestKind::Payment, (1_000, 6_000), Known::NotInTime);
         let (before, later) = (order(2, (999, 1_900), Known::Executed), order(2, (2_000, 3_000), Known::Executed));
         assert_eq!(found(late, &[before, later], true), [[1, 7]]);
         assert_eq!(found(late, &[before], true), Vec::<Vec<u64>>::new(), "everyone waited");
@@ -208,7 +208,7 @@ mod tests {
         evidence.facts.payments_shed = [(1, 0), (2, 5), (3, 0)].into();
         for (is_overload, violations) in [(true, 1), (false, 0)] {
             let mut finding = Finding::new("V22", "");
-            payments_are_let_in(&evidence, is_overload, &mut finding);
+            payments_are_admitted(&evidence, is_overload, &mut finding);
             assert_eq!(finding.violations, violations);
         }
     }
@@ -217,8 +217,8 @@ mod tests {
     fn overtaking_counts_only_for_payments_at_the_same_node() {
         let late = |asked| call(1, 2, asked, (1_000, 6_000), Known::NotInTime);
         let served_by = |node| [order(node, (1_000, 3_000), Known::Executed)];
-        assert_eq!(found(late(Asked::Payment), &served_by(2), true), [[1, 7]]);
-        assert!(found(late(Asked::Payment), &served_by(3), true).is_empty());
-        assert!(found(late(Asked::OtherWrite), &served_by(2), true).is_empty());
+        assert_eq!(found(late(RequestKind::Payment), &served_by(2), true), [[1, 7]]);
+        assert!(found(late(RequestKind::Payment), &served_by(3), true).is_empty());
+        assert!(found(late(RequestKind::OtherWrite), &served_by(2), true).is_empty());
     }
 }

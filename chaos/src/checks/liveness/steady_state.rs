@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery};
-use crate::checks::evidence::{Asked, Known, Moment};
+use crate::checks::evidence::{CallSummary, Known, RequestKind};
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, Purpose};
 use crate::util::hash::Map;
@@ -22,7 +22,7 @@ const SERVED_AGAIN: f64 = 0.95;
 const ASKED_MIN: usize = 50;
 
 #[must_use]
-pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
+pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
     let mut finding = Finding::of(Invariant::SteadyState);
     let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {
@@ -31,7 +31,7 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
     };
     // Runs of earlier versions have no such bound.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
-    let Some(quick_ns) = recovery::quick_ns(evidence, writes) else {
+    let Some(quick_ns) = recovery::normal_latency_ns(evidence, writes) else {
         finding.unmeasured("there were too few writes before the first fault for a latency baseline");
         return finding;
     };
@@ -44,7 +44,7 @@ pub fn no_lasting_damage(evidence: &Evidence, writes: &[Acknowledged]) -> Findin
     let from_ns = last_ns.saturating_add(whole_again_ms.saturating_mul(MS));
     // The tool may not have waited for the responses to later calls.
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
-    for (asked, what) in [(Asked::NewOrder, "orders"), (Asked::Payment, "payments")] {
+    for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")] {
         let served = |came| Served::of(evidence, asked, came, quick_ns);
         compare(
             evidence,
@@ -72,7 +72,7 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     let (now, then) = (after.share() * 100.0, before.share() * 100.0);
     let why =
         format!("{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % before the first");
-    finding.missed_unless(harness_lag::tool_was_late(evidence, window), &after.late, why);
+    finding.missed_unless(harness_lag::lag_excuse(evidence, window), &after.late, why);
 }
 
 /// Counts of the requests that were first due in some period.
@@ -87,8 +87,8 @@ struct Served {
 impl Served {
     const LATE_SHOWN_MAX: usize = 10;
 
-    fn of(evidence: &Evidence, asked: Asked, came: Range<u64>, quick_ns: u64) -> Self {
-        let is_wanted = |call: &&Moment| {
+    fn of(evidence: &Evidence, asked: RequestKind, came: Range<u64>, quick_ns: u64) -> Self {
+        let is_wanted = |call: &&CallSummary| {
             call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && came.contains(&call.intended_ns)
         };
         // A retry has the same session and intended time as the first attempt.

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::checks::Evidence;
-use crate::checks::evidence::{Asked, Ended, Moment, Op};
+use crate::checks::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
 use crate::history::{FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request, Text};
-use crate::scenario::{FaultKind, Hurt};
+use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::hash::Map;
 pub use crate::util::stats::MS;
 
@@ -34,9 +34,12 @@ impl Acknowledged {
 /// Returns the writes in acknowledgement order.
 #[must_use]
 pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
-    let acknowledged = |call: &&Moment| matches!(call.ended, Ended::Written | Ended::RefusedThere);
-    let of =
-        |call: &Moment| Acknowledged { intended_ns: call.intended_ns, invoked_ns: call.invoked_ns, returned_ns: call.ended_ns };
+    let acknowledged = |call: &&CallSummary| matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere);
+    let of = |call: &CallSummary| Acknowledged {
+        intended_ns: call.intended_ns,
+        invoked_ns: call.invoked_ns,
+        returned_ns: call.ended_ns,
+    };
     let mut writes: Vec<_> = evidence.moments.iter().filter(acknowledged).map(of).collect();
     writes.sort_unstable_by_key(|write| write.returned_ns);
     writes
@@ -68,7 +71,7 @@ pub(crate) fn arrivals_start(evidence: &Evidence) -> u64 {
 /// The time of the last arrival. Arrivals are open-loop, so an outage is noticed until then.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
-    let is_arrival = |call: &&Moment| call.purpose == Purpose::Traffic && call.asked == Asked::NewOrder;
+    let is_arrival = |call: &&CallSummary| call.purpose == Purpose::Traffic && call.asked == RequestKind::NewOrder;
     evidence.moments.iter().filter(is_arrival).map(|call| call.invoked_ns).max().unwrap_or(0)
 }
 
@@ -131,8 +134,8 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
             FaultStage::Effective => {
                 landed.insert(event.fault);
                 // These faults are armed first, and fire only when they take effect.
-                let is_triggered =
-                    FaultKind::named(&event.kind).is_some_and(|kind| matches!(kind.hurt(), Hurt::Crashes | Hurt::FillsDisks));
+                let is_triggered = FaultKind::named(&event.kind)
+                    .is_some_and(|kind| matches!(kind.hurt(), FaultEffect::Crashes | FaultEffect::FillsDisks));
                 if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_triggered) {
                     window.fired_ns = event.at_ns;
                 }
@@ -174,11 +177,11 @@ struct Health {
 /// What happened to one node.
 #[derive(Clone, Copy)]
 enum Change {
-    Answers,
-    Ends,
+    Up,
+    Down,
     /// The node is alive, but this fault keeps it from the others.
-    Held(u32),
-    LetGo(u32),
+    Isolated(u32),
+    Reconnected(u32),
 }
 
 impl Health {
@@ -188,10 +191,10 @@ impl Health {
         let mut changes = Vec::new();
         for (at_ns, node, change) in changes_of(evidence) {
             match change {
-                Change::Answers => drop(up.insert(node)),
-                Change::Ends => drop(up.remove(&node)),
-                Change::Held(fault) => drop(held.insert((node, fault))),
-                Change::LetGo(fault) => drop(held.remove(&(node, fault))),
+                Change::Up => drop(up.insert(node)),
+                Change::Down => drop(up.remove(&node)),
+                Change::Isolated(fault) => drop(held.insert((node, fault))),
+                Change::Reconnected(fault) => drop(held.remove(&(node, fault))),
             }
             // A node that two faults affect is available only when both are healed.
             let is_held = |node: u16| held.range((node, 0)..=(node, u32::MAX)).next().is_some();
@@ -223,8 +226,8 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
     let mut changes: Vec<(u64, u16, Change)> = Vec::new();
     for event in &evidence.processes {
         match event.step {
-            ProcessStep::Ready => changes.push((event.at_ns, event.node, Change::Answers)),
-            ProcessStep::Exited { .. } => changes.push((event.at_ns, event.node, Change::Ends)),
+            ProcessStep::Ready => changes.push((event.at_ns, event.node, Change::Up)),
+            ProcessStep::Exited { .. } => changes.push((event.at_ns, event.node, Change::Down)),
             ProcessStep::Started { .. } => {}
         }
     }
@@ -234,9 +237,11 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
         match event.stage {
             // A node is down from the signal on, although its exit is noticed later. It is healthy
             // again from its first response.
-            FaultStage::Injected if takes_away && ends => changes.push((event.at_ns, event.node, Change::Ends)),
-            FaultStage::Injected if takes_away => changes.push((event.at_ns, event.node, Change::Held(event.fault))),
-            FaultStage::Healed if takes_away && !ends => changes.push((event.at_ns, event.node, Change::LetGo(event.fault))),
+            FaultStage::Injected if takes_away && ends => changes.push((event.at_ns, event.node, Change::Down)),
+            FaultStage::Injected if takes_away => changes.push((event.at_ns, event.node, Change::Isolated(event.fault))),
+            FaultStage::Healed if takes_away && !ends => {
+                changes.push((event.at_ns, event.node, Change::Reconnected(event.fault)))
+            }
             _ => {}
         }
     }
@@ -433,7 +438,7 @@ mod tests {
         let moment = |at_ns, purpose, request| {
             let mut op = call(1, [at_ns, at_ns], request, unknown());
             op.invoke.purpose = purpose;
-            Moment::of(&op)
+            CallSummary::of(&op)
         };
         let moments = vec![
             moment(10, Purpose::Traffic, place(3)),

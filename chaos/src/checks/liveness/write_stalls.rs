@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
 use crate::checks::Evidence;
-use crate::checks::evidence::Moment;
+use crate::checks::evidence::CallSummary;
 use crate::history::{FaultEvent, FaultStage, Purpose};
 use crate::scenario::FaultKind;
 use crate::util::stats::MS;
@@ -19,13 +19,13 @@ use crate::util::stats::MS;
 ///
 /// Every fault restarts the bound, whether or not it takes effect. `recovering` holds the periods
 /// until the first write after each fault, which are already checked.
-pub(crate) fn too_long(
+pub(crate) fn find_stalls(
     evidence: &Evidence,
     writes: &[Acknowledged],
     windows: &[Window],
     recovering: Vec<Range<u64>>,
 ) -> Vec<(u32, Range<u64>)> {
-    let excused = [recovering, without_majority(evidence), without_room(evidence)].concat();
+    let excused = [recovering, without_majority(evidence), low_disk_periods(evidence)].concat();
     let fired = injected(evidence).map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> = fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
     // An armed fault is watched until it triggers, even after the last arrival, because payments
@@ -36,7 +36,7 @@ pub(crate) fn too_long(
         |time: &Range<u64>| time.end.saturating_sub(time.start) > evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let of_stretch = |stretch: Range<u64>| {
         let fault = injected(evidence).filter(|event| event.at_ns <= stretch.start).max_by_key(|event| event.at_ns)?.fault;
-        let mut waits = pauses(writes, stretch).filter(is_long).filter_map(|pause| felt(evidence, &pause));
+        let mut waits = pauses(writes, stretch).filter(is_long).filter_map(|pause| noticed_part(evidence, &pause));
         Some((fault, waits.find(is_long)?))
     };
     stretches.filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start))).filter_map(of_stretch).collect()
@@ -47,7 +47,7 @@ fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
 }
 
 /// The periods in which every disk is low, so that new orders are rightly rejected.
-pub(crate) fn without_room(evidence: &Evidence) -> Vec<Range<u64>> {
+pub(crate) fn low_disk_periods(evidence: &Evidence) -> Vec<Range<u64>> {
     let until_healed = |fired: &FaultEvent| {
         let healed = evidence.faults.iter().filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
         fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)
@@ -67,11 +67,11 @@ fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Ran
 
 /// The part of a stall that clients noticed. It starts when a write was first due and, after the
 /// last arrival, lasts only while a client is waiting.
-fn felt(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
+fn noticed_part(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
     let writes = evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
     let writes = writes.filter(|call| call.ended_ns > pause.start);
     let wanted_ns = writes.clone().map(|call| call.intended_ns).min()?.max(pause.start);
     let go_on =
-        |until_ns: u64, call: &Moment| if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns };
+        |until_ns: u64, call: &CallSummary| if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns };
     Some(wanted_ns..writes.fold(arrivals_end(evidence).max(wanted_ns), go_on).min(pause.end))
 }

@@ -9,7 +9,7 @@ use super::differences::{order_difference, payment_difference, refund_difference
 use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period};
 use crate::model::{Ledger, Order, Payment, Refund, order_text};
 
-pub(crate) fn orders_fault(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
+pub(crate) fn orders_mismatch(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
     let is_wanted = |order: &Order| {
         (list.states.is_empty() || list.states.contains(&order.state))
             && list.account.as_ref().is_none_or(|account| *account == order.account)
@@ -22,14 +22,14 @@ pub(crate) fn orders_fault(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen
     let wanted = behind.filter(|(_, order)| is_wanted(order)).map(|(id, _)| *id);
     let shown_ids = shown.iter().map(|seen| seen.order).collect();
     let page = Page::new(wanted, shown_ids, list.page_size, has_more);
-    page.fault(|id| format!("order {}", order_text(*id))).or_else(|| {
+    page.mismatch(|id| format!("order {}", order_text(*id))).or_else(|| {
         let difference = |seen: &OrderSeen| order_difference(seen.order, &ledger.orders[&seen.order], seen);
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, difference(seen)?)))?;
         Some(format!("listed order {}: {field} differs from the ledger at the page's index", order_text(seen.order)))
     })
 }
 
-pub(crate) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[PaymentSeen], has_more: bool) -> Option<String> {
+pub(crate) fn payments_mismatch(ledger: &Ledger, list: &PaymentList, shown: &[PaymentSeen], has_more: bool) -> Option<String> {
     let is_wanted = |name: &PaymentName, payment: &Payment, refund: Option<&Refund>| {
         list.after.as_ref().is_none_or(|after| name > after)
             && list.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
@@ -48,7 +48,7 @@ pub(crate) fn payments_fault(ledger: &Ledger, list: &PaymentList, shown: &[Payme
         let wanted = behind.filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
         Page::new(wanted.map(|(name, _)| name).take(shown.len() + 1), shown_names, list.page_size, has_more)
     };
-    page.fault(|name| format!("payment {}", name.payment_id)).or_else(|| {
+    page.mismatch(|name| format!("payment {}", name.payment_id)).or_else(|| {
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, shown_payment_difference(ledger, seen)?)))?;
         Some(format!("listed payment {}: {field} differs from the ledger at the page's index", seen.payment.payment_id))
     })
@@ -104,7 +104,7 @@ impl<T: Ord> Page<T> {
     }
 
     /// A page has the next records, in order. The server may end a page early, but not the list.
-    fn fault(self, text: impl Fn(&T) -> String) -> Option<String> {
+    fn mismatch(self, text: impl Fn(&T) -> String) -> Option<String> {
         if self.shown.len() > self.size as usize {
             return Some(format!("a page of size {} has {} records", self.size, self.shown.len()));
         }

@@ -15,20 +15,20 @@ use std::io;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-use self::watch_stream::Watch;
+use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::checks::evidence::reads::ReadAt;
-use crate::checks::evidence::{Command, Evidence, Expiry, Links, Parts, Piece, ScanSorter, Scratch, Sorter, ahead};
+use crate::checks::evidence::{Command, Evidence, Expiry, Parts, Piece, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
 use crate::util::hash::Map;
 
 /// Entries are passed between threads in batches of this many commands.
-const HANDED_COMMANDS: usize = 512;
+const BATCH_COMMANDS: usize = 512;
 /// The number of batches that may queue up. They keep the other thread busy while the model checks
 /// a list.
-const HANDED_MAX: usize = 128;
+const QUEUED_BATCHES_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub struct Replay {
@@ -56,17 +56,17 @@ struct Executed {
 }
 
 /// Sends executed entries to that thread in batches.
-struct Handed {
+struct BatchSender {
     to: SyncSender<Vec<Executed>>,
     entries: Vec<Executed>,
     commands: usize,
 }
 
-impl Handed {
+impl BatchSender {
     fn push(&mut self, executed: Executed) {
         self.commands += executed.commands.len().max(1);
         self.entries.push(executed);
-        if self.commands >= HANDED_COMMANDS {
+        if self.commands >= BATCH_COMMANDS {
             self.flush();
         }
     }
@@ -93,20 +93,20 @@ impl Replay {
     ) -> io::Result<(Self, Finding)> {
         let mut commands = Sorter::create(scratch, parts.lots)?;
         let Parts { links, pieces, scans, reads, .. } = parts;
-        let links: &Links = links;
-        let (to, taken) = sync_channel::<Vec<Executed>>(HANDED_MAX);
-        let handed = Handed { to, entries: Vec::new(), commands: 0 };
+        let links: &ShardKeys = links;
+        let (to, taken) = sync_channel::<Vec<Executed>>(QUEUED_BATCHES_MAX);
+        let handed = BatchSender { to, entries: Vec::new(), commands: 0 };
         let (replay, (sorted, watched)) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || {
-                let mut watch = Watch::open(events);
+                let mut watch = WatchCheck::open(events);
                 for executed in taken.into_iter().flatten() {
                     watch.entry(&executed);
-                    hand_out(executed, links, &mut commands);
+                    add_to_shards(executed, links, &mut commands);
                 }
                 (commands.finish(), watch.finish(&evidence.log))
             });
             let entries =
-                evidence.log.read_entries().map(|entries| ahead(scope, HANDED_COMMANDS, entries, commands_in).flatten());
+                evidence.log.read_entries().map(|entries| ahead(scope, BATCH_COMMANDS, entries, commands_in).flatten());
             let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
             (replay, hand_out.join().expect("the thread that shards the commands does not panic"))
         });
@@ -118,9 +118,9 @@ impl Replay {
         evidence: &Evidence,
         entries: impl Iterator<Item = io::Result<(u64, Entry)>>,
         reads: &mut crate::checks::evidence::Reads,
-        (scans, links): (&mut ScanSorter, &Links),
+        (scans, links): (&mut ScanSorter, &ShardKeys),
         codes: &SerialCodes,
-        mut handed: Handed,
+        mut handed: BatchSender,
     ) -> io::Result<Self> {
         let log = &evidence.log;
         let mut replay = Self::default();
@@ -168,7 +168,7 @@ impl Replay {
 
     fn check_read(&mut self, ledger: &Ledger, read: &ReadAt, codes: &SerialCodes) {
         self.reads_checked += 1;
-        if let Some(fault) = reads::fault(ledger, &read.request, &read.read, codes) {
+        if let Some(fault) = reads::mismatch(ledger, &read.request, &read.read, codes) {
             self.read_faults.push((read.op, read.index, fault));
             self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
         }
@@ -202,7 +202,7 @@ fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)])
     expired
 }
 
-fn hand_out(executed: Executed, links: &Links, shards: &mut Sorter<Piece>) {
+fn add_to_shards(executed: Executed, links: &ShardKeys, shards: &mut Sorter<Piece>) {
     links.announce(executed.commands.iter().filter_map(|(command, _)| command.payment()));
     for (order, expiry) in executed.expired {
         shards.put(links.of_order(order), &Piece::Expired(order, expiry));
@@ -236,11 +236,11 @@ mod tests {
 
     #[test]
     fn batches_are_sent_when_full_and_blank_entries_count_as_one() {
-        let (to, taken) = sync_channel(3 * HANDED_COMMANDS);
-        let mut handed = Handed { to, entries: Vec::new(), commands: 0 };
-        for _ in 0..=2 * HANDED_COMMANDS {
+        let (to, taken) = sync_channel(3 * BATCH_COMMANDS);
+        let mut handed = BatchSender { to, entries: Vec::new(), commands: 0 };
+        for _ in 0..=2 * BATCH_COMMANDS {
             handed.push(Executed { log_index: 1, term: 1, commands: Vec::new(), expired: Vec::new() });
         }
-        assert_eq!(taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(), [HANDED_COMMANDS; 2]);
+        assert_eq!(taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(), [BATCH_COMMANDS; 2]);
     }
 }

@@ -6,13 +6,13 @@ use crate::history::{Digest, OrderId, OrderState, PaymentName, Place, Read, Read
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Issued, Ledger, Order, order_text, series_text};
 
-pub(crate) fn fault(ledger: &Ledger, request: &Request, read: &Read, codes: &SerialCodes) -> Option<String> {
+pub(crate) fn mismatch(ledger: &Ledger, request: &Request, read: &Read, codes: &SerialCodes) -> Option<String> {
     let fault = match (request, &read.answer) {
-        (Request::GetOrder { order, .. }, answer) => order_fault(*order, ledger.orders.get(order), answer),
-        (Request::GetPayment { payment, .. }, answer) => payment_fault(ledger, payment, answer),
+        (Request::GetOrder { order, .. }, answer) => order_mismatch(*order, ledger.orders.get(order), answer),
+        (Request::GetPayment { payment, .. }, answer) => payment_mismatch(ledger, payment, answer),
         (Request::VerifySerial { code, document, .. }, answer) => {
             // V3 checks the response for a forged code.
-            codes.read(code).and_then(|stamp| serial_fault(ledger, stamp, document.as_ref(), answer))
+            codes.read(code).and_then(|stamp| serial_mismatch(ledger, stamp, document.as_ref(), answer))
         }
         (Request::GetPolicy, ReadAnswer::Policy(seen)) => {
             let (version, policy) = ledger.policy();
@@ -20,34 +20,32 @@ pub(crate) fn fault(ledger: &Ledger, request: &Request, read: &Read, codes: &Ser
                 .map(|field| format!("the policy: {field} differs from the ledger at the read's index"))
         }
         (Request::ListRefundsDue { page_size, after, .. }, ReadAnswer::RefundsDue { refunds, next_page_token }) => {
-            page_fault(ledger, *page_size, *after, refunds, !next_page_token.is_empty())
+            refund_page_mismatch(ledger, *page_size, *after, refunds, !next_page_token.is_empty())
         }
-        (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => {
-            index_fault(list.as_of, read).or_else(|| lists::orders_fault(ledger, list, orders, !next_page_token.is_empty()))
-        }
-        (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => {
-            index_fault(list.as_of, read).or_else(|| lists::payments_fault(ledger, list, payments, !next_page_token.is_empty()))
-        }
+        (Request::ListOrders(list), ReadAnswer::Orders { orders, next_page_token }) => index_mismatch(list.as_of, read)
+            .or_else(|| lists::orders_mismatch(ledger, list, orders, !next_page_token.is_empty())),
+        (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => index_mismatch(list.as_of, read)
+            .or_else(|| lists::payments_mismatch(ledger, list, payments, !next_page_token.is_empty())),
         _ => Some("the response is of a different kind than the request".into()),
     };
-    fault.or_else(|| time_fault(ledger, read))
+    fault.or_else(|| time_mismatch(ledger, read))
 }
 
 /// All pages of a list must have the same index.
-fn index_fault(as_of: Option<u64>, read: &Read) -> Option<String> {
+fn index_mismatch(as_of: Option<u64>, read: &Read) -> Option<String> {
     let (first, shown) = (as_of?, read.read_index?);
     (first != shown).then(|| format!("a page has index {shown}, but the list's first page had index {first}"))
 }
 
 /// Checks the ledger's time at the read's index. *Not found* is an error on the wire and carries no
 /// time.
-fn time_fault(ledger: &Ledger, read: &Read) -> Option<String> {
+fn time_mismatch(ledger: &Ledger, read: &Read) -> Option<String> {
     let carries_none = read.answer == ReadAnswer::Absent && read.ledger_time_ms == 0;
     let (shown, is) = (read.ledger_time_ms, ledger.now_ms);
     (!carries_none && shown != is).then(|| format!("the ledger's time was reported as {shown}, but was {is}"))
 }
 
-fn order_fault(asked: OrderId, model: Option<&Order>, answer: &ReadAnswer) -> Option<String> {
+fn order_mismatch(asked: OrderId, model: Option<&Order>, answer: &ReadAnswer) -> Option<String> {
     match (model, answer) {
         (None, ReadAnswer::Absent) => None,
         (Some(model), ReadAnswer::Order(seen)) => order_difference(asked, model, seen)
@@ -58,7 +56,7 @@ fn order_fault(asked: OrderId, model: Option<&Order>, answer: &ReadAnswer) -> Op
     }
 }
 
-fn payment_fault(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -> Option<String> {
+fn payment_mismatch(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -> Option<String> {
     match (ledger.payments.get(asked), answer) {
         (None, ReadAnswer::Absent) => None,
         (Some(_), ReadAnswer::Payment(seen)) if seen.payment != *asked => {
@@ -74,7 +72,7 @@ fn payment_fault(ledger: &Ledger, asked: &PaymentName, answer: &ReadAnswer) -> O
     }
 }
 
-fn serial_fault(
+fn serial_mismatch(
     ledger: &Ledger,
     (code, number): (SeriesCode, u64),
     document: Option<&Digest>,
@@ -125,7 +123,13 @@ fn holding(order: &Order, code: SeriesCode, number: u64) -> Option<(&Order, &Iss
 }
 
 /// A page has the refunds due after `after`, oldest first, and says whether more follow.
-fn page_fault(ledger: &Ledger, page_size: u32, after: Option<Place>, refunds: &[RefundSeen], has_more: bool) -> Option<String> {
+fn refund_page_mismatch(
+    ledger: &Ledger,
+    page_size: u32,
+    after: Option<Place>,
+    refunds: &[RefundSeen],
+    has_more: bool,
+) -> Option<String> {
     let behind = |place: &Place| after.is_none_or(|after| *place > after);
     let mut due = ledger.refunds_due.iter().filter(|(place, _)| behind(place));
     for seen in refunds {

@@ -2,7 +2,7 @@
 
 use super::differences::{order_difference, payment_difference, policy_difference, refund_difference};
 use crate::checks::Finding;
-use crate::checks::evidence::{Common, Links, ScanSorter, Scanned};
+use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
 use crate::history::{Digest, OrderId, OrderSeen, PaymentName, StampingSeen};
 use crate::model::{Ledger, Order, Series, order_text, series_code};
 use crate::proto::admin::{self, ScanHeader};
@@ -11,23 +11,25 @@ use crate::util::hash::Set;
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
 /// in the evidence.
-pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &Links) -> Finding {
-    let (mut there, mut finding) = (There::nothing_of(ledger), Finding::default());
-    let mut faults = Faults { finding: &mut finding, node, index: header.applied_index };
-    let Some(common) = scans.sort(node, links, |records| there.take(records, &mut faults)) else { return Finding::default() };
-    all_is_there(ledger, &there, &mut faults);
+pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &ShardKeys) -> Finding {
+    let (mut there, mut finding) = (Presence::new(ledger), Finding::default());
+    let mut faults = Mismatches { finding: &mut finding, node, index: header.applied_index };
+    let Some(common) = scans.sort(node, links, |records| there.compare(records, &mut faults)) else {
+        return Finding::default();
+    };
+    report_missing(ledger, &there, &mut faults);
     compare_common(ledger, header, common, &mut faults);
     finding
 }
 
 /// Records the mismatches of one scan.
-struct Faults<'a> {
+struct Mismatches<'a> {
     finding: &'a mut Finding,
     node: u16,
     index: u64,
 }
 
-impl Faults<'_> {
+impl Mismatches<'_> {
     fn add(&mut self, text: impl FnOnce() -> String) {
         self.finding.violated(&[], Some(self.index), || format!("node {}: {}", self.node, text()));
     }
@@ -51,7 +53,7 @@ impl Faults<'_> {
 }
 
 /// Compares what belongs to no order: series, policies and the ledger's time.
-fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Faults) {
+fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &mut Mismatches) {
     let policies = || (1..).zip(&ledger.policies);
     for seen in &scan.policies {
         let model = policies().find(|(version, _)| *version == seen.version);
@@ -78,7 +80,7 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
 }
 
 /// Tracks which of the model's records the scan contains.
-struct There<'a> {
+struct Presence<'a> {
     ledger: &'a Ledger,
     /// Indexed by row of the model, because there are millions.
     orders: Vec<bool>,
@@ -87,13 +89,13 @@ struct There<'a> {
     stampings: Set<(OrderId, Digest)>,
 }
 
-impl<'a> There<'a> {
-    fn nothing_of(ledger: &'a Ledger) -> Self {
+impl<'a> Presence<'a> {
+    fn new(ledger: &'a Ledger) -> Self {
         let (orders, payments) = (vec![false; ledger.orders.len()], vec![false; ledger.payments.len()]);
         Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default() }
     }
 
-    fn take(&mut self, records: &[Scanned], faults: &mut Faults) {
+    fn compare(&mut self, records: &[Scanned], faults: &mut Mismatches) {
         let Ledger { orders, payments, refunds, .. } = self.ledger;
         // Look up all rows first: the processor overlaps cache misses only in a short loop.
         let row = |record: &Scanned| match record {
@@ -129,7 +131,7 @@ impl<'a> There<'a> {
     }
 }
 
-fn all_is_there(ledger: &Ledger, there: &There, faults: &mut Faults) {
+fn report_missing(ledger: &Ledger, there: &Presence, faults: &mut Mismatches) {
     for (row, (id, order)) in ledger.orders.iter().enumerate() {
         faults.modelled(there.orders[row], || order_name(*id));
         for (document, _) in stampings(order) {
@@ -187,7 +189,7 @@ mod tests {
         let mut ledger = ledger();
         ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
         let mut finding = Finding::default();
-        all_is_there(&ledger, &There::nothing_of(&ledger), &mut Faults { finding: &mut finding, node: 2, index: 10 });
+        report_missing(&ledger, &Presence::new(&ledger), &mut Mismatches { finding: &mut finding, node: 2, index: 10 });
         let names = [
             &format!("order {}", order_text(ORDER)),
             &format!("a stamp of order {} on a document", order_text(ORDER)),

@@ -10,20 +10,20 @@ use crate::model::{Answer, Log, LoggedCommand, event_of, expired};
 use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
 
 /// Compares the recorded watch stream with the log, entry by entry.
-pub(super) struct Watch {
-    told: Option<DelimitedReader<WatchLedgerResponse>>,
+pub(super) struct WatchCheck {
+    stream: Option<DelimitedReader<WatchLedgerResponse>>,
     next: Option<LedgerEntry>,
     finding: Finding,
     /// Set if the file is missing or torn, so that the stream's content is unknown.
     unreadable: Option<String>,
 }
 
-impl Watch {
+impl WatchCheck {
     pub(super) fn open(path: &Path) -> Self {
         let finding = Finding::of(Invariant::WatchStream);
-        let mut watch = Self { told: None, next: None, finding, unreadable: None };
+        let mut watch = Self { stream: None, next: None, finding, unreadable: None };
         match DelimitedReader::open(path) {
-            Ok(told) => watch.told = Some(told),
+            Ok(told) => watch.stream = Some(told),
             Err(cause) => watch.unreadable = Some(format!("events.bin: {cause}")),
         }
         watch.step();
@@ -33,7 +33,7 @@ impl Watch {
     /// Advances to the next entry of the stream, and returns the previous one.
     fn step(&mut self) -> Option<LedgerEntry> {
         let before = self.next.take();
-        for answer in self.told.iter_mut().flatten() {
+        for answer in self.stream.iter_mut().flatten() {
             match answer {
                 Ok(WatchLedgerResponse { entry: Some(entry), .. }) => {
                     self.next = Some(entry);

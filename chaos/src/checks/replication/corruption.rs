@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 use super::raft;
 use crate::checks::{Evidence, Finding, Invariant};
 use crate::history::{FaultStage, ProcessEvent, ProcessStep, StatusSample};
-use crate::scenario::{FaultKind, Hurt};
+use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::stats::MS;
 
 /// The node's exit codes (`docs/cli.md`) for data that is corrupted, and for data that does not
@@ -24,7 +24,7 @@ const UNUSABLE: i32 = 22;
 /// Reading, writing or syncing the disk failed.
 const STORAGE_IO: i32 = 20;
 /// The time within which work that was in flight when a write failed has finished.
-const UNDER_WAY_NS: u64 = 3_000 * MS;
+const IN_FLIGHT_NS: u64 = 3_000 * MS;
 /// The signal of a kill from outside the process.
 pub(crate) const SIGKILL: i32 = 9;
 /// An entry that a node knew to be committed this long before it was killed is in its log. The
@@ -36,16 +36,17 @@ pub(crate) fn finding() -> Finding {
 }
 
 #[must_use]
-pub fn damage_is_told(evidence: &Evidence) -> Finding {
+pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = finding();
-    let (damaged, mistaken) = (times_of(evidence, Hurt::Damages), times_of(evidence, Hurt::StartsWrongly));
+    let (damaged, mistaken) =
+        (fault_periods(evidence, FaultEffect::Damages), fault_periods(evidence, FaultEffect::StartsWrongly));
     for event in
         evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
     {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
         let node = event.node;
-        let is_then = |(_, hit, times): &&Damaged| *hit == node && times.contains(&event.at_ns);
+        let is_then = |(_, hit, times): &&FaultPeriod| *hit == node && times.contains(&event.at_ns);
         if let Some((number, ..)) = mistaken.iter().find(is_then) {
             if code != Some(UNUSABLE) {
                 finding.violated(&[], None, || {
@@ -75,13 +76,13 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
             (None, ..) => {}
         }
     }
-    damaged.iter().for_each(|damage| has_what_it_had(evidence, damage, &mut finding));
-    for failed in times_of(evidence, Hurt::FailsDisks) {
-        ends_for_its_disk(evidence, &failed, &mut finding);
-        applies_no_more(evidence, &failed, &mut finding);
+    damaged.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
+    for failed in fault_periods(evidence, FaultEffect::FailsDisks) {
+        exits_with_io_code(evidence, &failed, &mut finding);
+        stops_applying(evidence, &failed, &mut finding);
     }
-    for full in times_of(evidence, Hurt::FillsDisks) {
-        ends_for_its_disk(evidence, &full, &mut finding);
+    for full in fault_periods(evidence, FaultEffect::FillsDisks) {
+        exits_with_io_code(evidence, &full, &mut finding);
     }
     finding
 }
@@ -90,28 +91,28 @@ pub fn damage_is_told(evidence: &Evidence) -> Finding {
 #[must_use]
 pub fn proved_by_exits(evidence: &Evidence) -> Finding {
     let (faults, processes) = (evidence.faults.clone(), evidence.processes.clone());
-    damage_is_told(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
+    corruption_is_reported(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
 }
 
 /// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
 /// node, and removes the backup that it was wrongly started on. Neither is the node's failure.
-fn may_be_teardown(event: &ProcessEvent, damaged: &[Damaged], mistaken: &[Damaged]) -> bool {
+fn may_be_teardown(event: &ProcessEvent, damaged: &[FaultPeriod], mistaken: &[FaultPeriod]) -> bool {
     let is_cut_short =
-        |(_, node, times): &Damaged| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
+        |(_, node, times): &FaultPeriod| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
     let was_told_to = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
     (was_told_to && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
 /// The exit of the process that the fault hit, or the start of the next process if it exited before
 /// the fault was recorded.
-fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &Damaged) -> Option<&'a ProcessEvent> {
+fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &FaultPeriod) -> Option<&'a ProcessEvent> {
     evidence
         .processes
         .iter()
         .find(|event| event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
 }
 
-fn ends_for_its_disk(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
     let (number, node, _) = hit;
     let Some(ProcessStep::Exited { code: Some(code), .. }) = end_of_process(evidence, hit).map(|event| event.step) else {
         return;
@@ -126,11 +127,11 @@ fn ends_for_its_disk(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) 
 
 /// Reports a node that applied new entries after its disk had failed, and did so again much later.
 /// Once proves nothing: an idle or delayed node learns of the failure from that very write.
-fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
+fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
     let (number, node, times) = hit;
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
     let goes_on_after = |at_ns: u64| {
-        let then = at_ns.saturating_add(UNDER_WAY_NS)..end_ns;
+        let then = at_ns.saturating_add(IN_FLIGHT_NS)..end_ns;
         let mut samples = evidence.statuses.iter().filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
         let first = samples.next()?;
         let had = first.last_log_index.max(first.applied_index);
@@ -144,7 +145,7 @@ fn applies_no_more(evidence: &Evidence, hit: &Damaged, finding: &mut Finding) {
     }
 }
 
-fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding: &mut Finding) {
+fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, finding: &mut Finding) {
     let its_own = || evidence.statuses.iter().filter(|sample| sample.node == *node);
     let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
     let committed =
@@ -171,9 +172,9 @@ fn has_what_it_had(evidence: &Evidence, (number, node, times): &Damaged, finding
 
 /// A fault's number, its node, and the period in which the node's files were corrupted or not its
 /// own.
-type Damaged = (u32, u16, RangeInclusive<u64>);
+type FaultPeriod = (u32, u16, RangeInclusive<u64>);
 
-fn times_of(evidence: &Evidence, hurt: Hurt) -> Vec<Damaged> {
+fn fault_periods(evidence: &Evidence, hurt: FaultEffect) -> Vec<FaultPeriod> {
     let is_damage = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == hurt);
     let of_damage = || evidence.faults.iter().filter(|event| is_damage(&event.kind));
     let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
@@ -199,7 +200,7 @@ mod tests {
 
     /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
     /// exits.
-    fn judge(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> (u64, usize) {
+    fn check(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> (u64, usize) {
         const FLIP: &str = "flip-log-follower";
         let faults = vec![
             event(4, FaultStage::Injected, "kill-follower", 1, 1),
@@ -210,7 +211,7 @@ mod tests {
             event(3, FaultStage::Healed, FLIP, 2, 20),
         ];
         let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }];
-        let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
+        let finding = corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
         assert_eq!(finding.checked, 1);
         (finding.violations, finding.inconclusive.len())
     }
@@ -220,7 +221,7 @@ mod tests {
         for (code, signal, violations) in [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
             let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
-            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, violations);
+            assert_eq!(corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() }).violations, violations);
         }
     }
 
@@ -242,7 +243,7 @@ mod tests {
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
             // What was committed last may not have been written yet when it was killed.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
-            let finding = damage_is_told(&Evidence { faults, statuses, ..Evidence::default() });
+            let finding = corruption_is_reported(&Evidence { faults, statuses, ..Evidence::default() });
             assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };
@@ -272,7 +273,7 @@ mod tests {
             (1, 15, Some(0), None, (0, 0)),
             (1, 15, None, Some(SIGKILL), (0, 0)),
         ] {
-            assert_eq!(judge(node, at_ns, code, signal), expected, "{node} {at_ns} {code:?} {signal:?}");
+            assert_eq!(check(node, at_ns, code, signal), expected, "{node} {at_ns} {code:?} {signal:?}");
         }
     }
 
@@ -301,7 +302,7 @@ mod tests {
                 faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
                 let processes =
                     vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code: Some(0), signal: None } }];
-                let finding = damage_is_told(&Evidence { faults, processes, history_is_cut, ..Evidence::default() });
+                let finding = corruption_is_reported(&Evidence { faults, processes, history_is_cut, ..Evidence::default() });
                 assert_eq!(finding.violations, violations, "{kind} {history_is_cut} {is_healed}");
             }
         }
@@ -336,7 +337,7 @@ mod tests {
             for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
                 let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal: None } }];
-                let finding = damage_is_told(&Evidence { faults, processes, ..Evidence::default() });
+                let finding = corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
                 assert_eq!(finding.violations, violations, "{kind} {code:?}");
             }
         }
@@ -347,7 +348,11 @@ mod tests {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
             let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(101), signal: None } }];
-            assert_eq!(damage_is_told(&Evidence { faults, processes, ..Evidence::default() }).violations, 0, "{node} {at_ns}");
+            assert_eq!(
+                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                0,
+                "{node} {at_ns}"
+            );
         }
     }
 
@@ -368,7 +373,7 @@ mod tests {
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
             let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
             let statuses = (0..10).map(says).collect();
-            let finding = damage_is_told(&Evidence { faults, processes, statuses, ..Evidence::default() });
+            let finding = corruption_is_reported(&Evidence { faults, processes, statuses, ..Evidence::default() });
             assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };

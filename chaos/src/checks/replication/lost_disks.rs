@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::corruption;
 use crate::checks::{Evidence, Finding};
 use crate::history::{FaultStage, NodeRole, ProcessStep, StatusSample};
-use crate::scenario::{FaultKind, Hurt};
+use crate::scenario::{FaultEffect, FaultKind};
 
 /// A disk that was lost.
 struct Loss {
@@ -28,7 +28,7 @@ pub(crate) struct Losses(Vec<Loss>);
 impl Losses {
     /// Includes only losses after which the node was started again.
     pub(crate) fn of(evidence: &Evidence) -> Self {
-        let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == Hurt::LosesDisks);
+        let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.hurt() == FaultEffect::LosesDisks);
         let steps = |stage| evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind));
         let losses = steps(FaultStage::Injected).filter_map(|lost| {
             let is_start = |step| matches!(step, ProcessStep::Started { .. });
@@ -49,7 +49,7 @@ impl Losses {
 }
 
 #[must_use]
-pub fn lost_disks_come_back_anew(evidence: &Evidence) -> Finding {
+pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
     let mut finding = corruption::finding();
     let losses = Losses::of(evidence);
     for loss in &losses.0 {
@@ -66,15 +66,21 @@ pub fn lost_disks_come_back_anew(evidence: &Evidence) -> Finding {
         let spent: BTreeSet<u64> = before().map(StatusSample::member).collect();
         let times = loss.started_ns..until_ns;
         let its_own = evidence.statuses.iter().filter(|sample| sample.node == loss.node && times.contains(&sample.at_ns));
-        comes_back_anew(evidence, loss, &spent, &its_own.collect::<Vec<_>>(), &mut finding);
-        nobody_hears_the_old_one(evidence, loss, old, &mut finding);
+        rejoins_as_new_member(evidence, loss, &spent, &its_own.collect::<Vec<_>>(), &mut finding);
+        old_id_stays_unused(evidence, loss, old, &mut finding);
     }
     finding
 }
 
 /// `spent` holds the ids that members had before. `its_own` holds the node's statuses since its
 /// restart.
-fn comes_back_anew(evidence: &Evidence, loss: &Loss, spent: &BTreeSet<u64>, its_own: &[&StatusSample], finding: &mut Finding) {
+fn rejoins_as_new_member(
+    evidence: &Evidence,
+    loss: &Loss,
+    spent: &BTreeSet<u64>,
+    its_own: &[&StatusSample],
+    finding: &mut Finding,
+) {
     let (fault, node) = (loss.fault, loss.node);
     let mut report = |sample: &StatusSample, text: String| {
         finding.violated(&[], Some(sample.applied_index), || format!("fault {fault}: node {node} lost its disk, and {text}"));
@@ -114,7 +120,7 @@ fn comes_back_anew(evidence: &Evidence, loss: &Loss, spent: &BTreeSet<u64>, its_
 
 /// Once the node has refused to take part, the old id neither leads nor gets a vote in any new
 /// term. An election that it started before it was killed has begun by then.
-fn nobody_hears_the_old_one(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut Finding) {
+fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut Finding) {
     let Some(refused_ns) = loss.refused_ns else { return };
     let before = evidence.statuses.iter().filter(|sample| sample.at_ns < refused_ns);
     let begun = before.map(|sample| sample.term).max().unwrap_or_default();
@@ -135,12 +141,12 @@ mod tests {
     use crate::history::{Appended, FaultEvent, ProcessEvent};
 
     /// A status of node 3.
-    fn says(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
+    fn status(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
         StatusSample { at_ns, node: 3, role, term, member: Appended(member), ..StatusSample::default() }
     }
 
     fn leads(at_ns: u64, term: u64) -> StatusSample {
-        StatusSample { node: 1, leader: 1, voted_for: 1, ..says(at_ns, 1, NodeRole::Leader, term) }
+        StatusSample { node: 1, leader: 1, voted_for: 1, ..status(at_ns, 1, NodeRole::Leader, term) }
     }
 
     /// Node 3 loses its disk at 100, is started at 150, and is seen to refuse at 200.
@@ -155,7 +161,7 @@ mod tests {
             term: 5,
         };
         let started = |at_ns| ProcessEvent { at_ns, node: 3, step: ProcessStep::Started { pid: 7 } };
-        let was = [says(50, 3, NodeRole::Follower, 5), leads(60, 5)];
+        let was = [status(50, 3, NodeRole::Follower, 5), leads(60, 5)];
         let mut statuses = [&was[..], its_own, others].concat();
         statuses.sort_by_key(|sample| sample.at_ns);
         Evidence {
@@ -166,45 +172,45 @@ mod tests {
         }
     }
 
-    fn as_it_should() -> Vec<StatusSample> {
+    fn correct_rejoin() -> Vec<StatusSample> {
         vec![
-            says(160, 3, NodeRole::Uninitialized, 0),
-            says(310, 4, NodeRole::Uninitialized, 0),
-            says(320, 4, NodeRole::Learner, 5),
-            says(400, 4, NodeRole::Follower, 5),
+            status(160, 3, NodeRole::Uninitialized, 0),
+            status(310, 4, NodeRole::Uninitialized, 0),
+            status(320, 4, NodeRole::Learner, 5),
+            status(400, 4, NodeRole::Follower, 5),
         ]
     }
 
     #[test]
     fn wiped_node_rejoins_with_new_id_and_becomes_voter() {
-        let finding = lost_disks_come_back_anew(&lost(&as_it_should(), &[leads(500, 6)]));
+        let finding = wiped_nodes_rejoin(&lost(&correct_rejoin(), &[leads(500, 6)]));
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 0), "{:?}", finding.shown);
         assert_eq!(finding.checked, 5, "four samples of its own, and one of a later term");
     }
 
     #[test]
     fn late_status_of_the_old_process_is_ignored() {
-        let late = says(140, 3, NodeRole::Follower, 5);
-        assert_eq!(lost_disks_come_back_anew(&lost(&[vec![late], as_it_should()].concat(), &[])).violations, 0);
+        let late = status(140, 3, NodeRole::Follower, 5);
+        assert_eq!(wiped_nodes_rejoin(&lost(&[vec![late], correct_rejoin()].concat(), &[])).violations, 0);
     }
 
     #[test]
     fn each_wrong_way_to_rejoin_is_reported() {
         let with = |at: usize, sample: StatusSample| {
-            let mut its_own = as_it_should();
+            let mut its_own = correct_rejoin();
             its_own[at] = sample;
             its_own
         };
-        let voted = StatusSample { voted_for: 1, ..says(160, 3, NodeRole::Uninitialized, 6) };
+        let voted = StatusSample { voted_for: 1, ..status(160, 3, NodeRole::Uninitialized, 6) };
         for (its_own, told) in [
-            (with(0, says(160, 3, NodeRole::Follower, 5)), "is a follower as member 3 again"),
+            (with(0, status(160, 3, NodeRole::Follower, 5)), "is a follower as member 3 again"),
             (with(0, voted), "with a vote for 1"),
-            (with(2, says(320, 1, NodeRole::Learner, 5)), "is a learner as member 1 again"),
-            (with(2, says(320, 4, NodeRole::Follower, 5)), "without having been a learner"),
-            (with(3, says(400, 4, NodeRole::Learner, 5)), "its final state is learner"),
+            (with(2, status(320, 1, NodeRole::Learner, 5)), "is a learner as member 1 again"),
+            (with(2, status(320, 4, NodeRole::Follower, 5)), "without having been a learner"),
+            (with(3, status(400, 4, NodeRole::Learner, 5)), "its final state is learner"),
             (Vec::new(), "its final state is unresponsive"),
         ] {
-            let finding = lost_disks_come_back_anew(&lost(&its_own, &[]));
+            let finding = wiped_nodes_rejoin(&lost(&its_own, &[]));
             assert_eq!(finding.violations, 1, "{told}: {:?}", finding.shown);
             assert!(finding.shown[0].text.contains(told), "{told}: {:?}", finding.shown);
         }
@@ -213,7 +219,7 @@ mod tests {
     #[test]
     fn old_id_must_not_lead_or_get_votes_in_later_terms() {
         let follows = |term, leader, voted_for| StatusSample { leader, voted_for, ..leads(500, term) };
-        let violations = |sample| lost_disks_come_back_anew(&lost(&as_it_should(), &[sample])).violations;
+        let violations = |sample| wiped_nodes_rejoin(&lost(&correct_rejoin(), &[sample])).violations;
         assert_eq!([violations(follows(6, 3, 1)), violations(follows(6, 0, 3))], [1, 1]);
         assert_eq!(violations(follows(5, 0, 3)), 0, "that term had begun before");
         assert_eq!(violations(StatusSample { at_ns: 200, ..follows(6, 3, 1) }), 1, "from the moment of its refusal");
@@ -221,24 +227,24 @@ mod tests {
 
     #[test]
     fn run_without_lost_disks_checks_nothing() {
-        let mut evidence = lost(&as_it_should(), &[]);
+        let mut evidence = lost(&correct_rejoin(), &[]);
         evidence.faults.clear();
-        assert_eq!(lost_disks_come_back_anew(&evidence).checked, 0);
+        assert_eq!(wiped_nodes_rejoin(&evidence).checked, 0);
     }
 
     #[test]
     fn truncated_history_is_inconclusive_about_promotion() {
-        let evidence = Evidence { history_is_cut: true, ..lost(&as_it_should()[..3], &[]) };
-        let finding = lost_disks_come_back_anew(&evidence);
+        let evidence = Evidence { history_is_cut: true, ..lost(&correct_rejoin()[..3], &[]) };
+        let finding = wiped_nodes_rejoin(&evidence);
         assert_eq!((finding.violations, finding.inconclusive.len()), (0, 1));
     }
 
     #[test]
     fn loss_takes_effect_at_the_nodes_next_start() {
-        let mut evidence = lost(&[says(150, 4, NodeRole::Learner, 5), says(400, 4, NodeRole::Follower, 5)], &[]);
+        let mut evidence = lost(&[status(150, 4, NodeRole::Learner, 5), status(400, 4, NodeRole::Follower, 5)], &[]);
         evidence.processes.insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
-        assert_eq!(lost_disks_come_back_anew(&evidence).violations, 0);
-        let at = |at_ns| says(at_ns, 4, NodeRole::Learner, 5);
+        assert_eq!(wiped_nodes_rejoin(&evidence).violations, 0);
+        let at = |at_ns| status(at_ns, 4, NodeRole::Learner, 5);
         let losses = Losses::of(&evidence);
         assert!(losses.lie_between(&at(149), &at(150)));
         assert!(!losses.lie_between(&at(150), &at(151)));
@@ -247,20 +253,20 @@ mod tests {
     #[test]
     fn vote_needs_both_a_term_and_a_candidate() {
         for (term, voted_for) in [(5, 0), (0, 3)] {
-            let mut its_own = as_it_should();
+            let mut its_own = correct_rejoin();
             (its_own[0].term, its_own[0].voted_for) = (term, voted_for);
-            assert_eq!(lost_disks_come_back_anew(&lost(&its_own, &[])).violations, 0, "{term} {voted_for}");
+            assert_eq!(wiped_nodes_rejoin(&lost(&its_own, &[])).violations, 0, "{term} {voted_for}");
         }
     }
 
     #[test]
     fn promotion_after_a_second_loss_does_not_count_for_the_first() {
         let its_own =
-            [says(160, 4, NodeRole::Learner, 5), says(320, 5, NodeRole::Learner, 5), says(400, 5, NodeRole::Follower, 5)];
+            [status(160, 4, NodeRole::Learner, 5), status(320, 5, NodeRole::Learner, 5), status(400, 5, NodeRole::Follower, 5)];
         let mut evidence = lost(&its_own, &[]);
         let again = FaultEvent { at_ns: 250, fault: 2, ..evidence.faults[0].clone() };
         evidence.faults.push(again);
-        let found = lost_disks_come_back_anew(&evidence);
+        let found = wiped_nodes_rejoin(&evidence);
         assert!(found.violations == 1 && found.shown[0].text.starts_with("fault 1:"), "{found:?}");
     }
 }

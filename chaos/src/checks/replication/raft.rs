@@ -20,19 +20,19 @@ fn finding() -> Finding {
 #[must_use]
 pub fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
-    one_leader_a_term(evidence, &mut finding);
+    one_leader_per_term(evidence, &mut finding);
     let (starts_and_exits, losses) = (starts_and_exits(&evidence.processes), Losses::of(evidence));
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
-        in_order(sample, &mut finding);
+        indexes_are_in_order(sample, &mut finding);
         // A node's state is lost with its disk. V19 checks what it may do afterwards.
         let kept_its_disk = |before: &&StatusSample| !losses.lie_between(before, sample);
         if let Some(before) = before.insert(sample.node, sample).filter(kept_its_disk) {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
             let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns);
-            never_back(before, sample, restarted, &mut finding);
+            state_is_monotonic(before, sample, restarted, &mut finding);
         }
     }
     finding.checked += evidence.log.compared;
@@ -62,7 +62,7 @@ fn starts_and_exits(events: &[ProcessEvent]) -> Map<u16, Vec<u64>> {
     of_nodes
 }
 
-fn one_leader_a_term(evidence: &Evidence, finding: &mut Finding) {
+fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
     let mut leaders: Map<u64, u64> = Map::default();
     for sample in &evidence.statuses {
         let leader = match sample.role {
@@ -80,7 +80,7 @@ fn one_leader_a_term(evidence: &Evidence, finding: &mut Finding) {
     }
 }
 
-fn in_order(sample: &StatusSample, finding: &mut Finding) {
+fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
     let StatusSample { purged_index, snapshot_index, applied_index, committed_index, last_log_index, .. } = *sample;
     let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
     if !order.is_sorted() {
@@ -95,7 +95,7 @@ fn in_order(sample: &StatusSample, finding: &mut Finding) {
 
 /// A restart may set back state that is kept in memory or replayed (committed, applied), or written
 /// without a sync (purged). A term, a vote and a snapshot are on disk before they are reported.
-fn never_back(before: &StatusSample, after: &StatusSample, restarted: bool, finding: &mut Finding) {
+fn state_is_monotonic(before: &StatusSample, after: &StatusSample, restarted: bool, finding: &mut Finding) {
     let node = after.node;
     let mut must_not_fall =
         vec![("term", before.term, after.term), ("snapshot index", before.snapshot_index, after.snapshot_index)];
@@ -125,7 +125,7 @@ pub(crate) fn is_second_vote(before: &StatusSample, after: &StatusSample) -> boo
 
 /// A node that responds to a write leads in the term of the write's entry, or in a later one.
 #[must_use]
-pub fn terms_of_answers(case: &Case) -> Finding {
+pub fn response_terms_are_current(case: &Case) -> Finding {
     let mut finding = finding();
     for op in &case.lot.ops {
         for answer in &op.answers {
@@ -164,7 +164,7 @@ mod tests {
         ];
         for (before, after, violations) in rows {
             let mut finding = Finding::new("V16", "");
-            never_back(&before, &after, true, &mut finding);
+            state_is_monotonic(&before, &after, true, &mut finding);
             assert_eq!(finding.violations, violations, "{before:?} {after:?}");
         }
     }
@@ -175,7 +175,7 @@ mod tests {
         let violations = |leader| {
             let statuses = vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
             let mut finding = Finding::new("V16", "");
-            one_leader_a_term(&Evidence { statuses, ..Evidence::default() }, &mut finding);
+            one_leader_per_term(&Evidence { statuses, ..Evidence::default() }, &mut finding);
             finding.violations
         };
         assert_eq!((violations(4), violations(2)), (0, 1));
@@ -207,7 +207,7 @@ mod tests {
             [(at(6, 5), false, 0), (at(6, 3), false, 1), (at(6, 3), true, 0), (at(5, 4), false, 1), (at(5, 4), true, 1)]
         {
             let mut finding = Finding::new("V16", "");
-            never_back(&at(6, 4), &after, restarted, &mut finding);
+            state_is_monotonic(&at(6, 4), &after, restarted, &mut finding);
             assert_eq!(finding.violations, violations, "{after:?}");
         }
     }
@@ -223,13 +223,13 @@ mod tests {
             ..Default::default()
         };
         let mut finding = Finding::new("V16", "");
-        in_order(&sample, &mut finding);
+        indexes_are_in_order(&sample, &mut finding);
         assert_eq!(finding.violations, 0);
         sample.applied_index = 4;
-        in_order(&sample, &mut finding);
+        indexes_are_in_order(&sample, &mut finding);
         assert_eq!(finding.violations, 1);
         (sample.applied_index, sample.purged_index) = (3, 3);
-        in_order(&sample, &mut finding);
+        indexes_are_in_order(&sample, &mut finding);
         assert_eq!(finding.violations, 2, "nothing is purged that no snapshot holds");
     }
 
@@ -247,7 +247,7 @@ mod tests {
             (led(1, Leader, 3, 1), led(2, Candidate, 3, 2), 0),
         ] {
             let mut finding = Finding::new("V16", "");
-            one_leader_a_term(&Evidence { statuses: vec![one.clone(), two.clone()], ..Evidence::default() }, &mut finding);
+            one_leader_per_term(&Evidence { statuses: vec![one.clone(), two.clone()], ..Evidence::default() }, &mut finding);
             assert_eq!(finding.violations, violations, "{one:?} {two:?}");
         }
     }

@@ -50,12 +50,12 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
     if !alone.is_empty() && evidence.facts.nodes.len() > 1 {
         finding.unsure(format!("no digest of nodes {alone:?} could be compared with another node's"));
     }
-    left_out(evidence, &mut finding);
+    no_digest_is_skipped(evidence, &mut finding);
     finding
 }
 
 /// A node must have a digest for each index that it applied. A missing one could hide a divergence.
-fn left_out(evidence: &Evidence, finding: &mut Finding) {
+fn no_digest_is_skipped(evidence: &Evidence, finding: &mut Finding) {
     for (node, index, _) in evidence.digests.iter().filter(|(.., digest)| digest.is_empty()) {
         finding
             .violated(&[], Some(*index), || format!("node {node} has digests before and after index {index}, but none for it"));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     /// Counts checks, violations and inconclusive reasons.
-    fn judged(statuses: Vec<StatusSample>, scans: &[Scan], nodes: &[u16]) -> (u64, u64, usize) {
+    fn check(statuses: Vec<StatusSample>, scans: &[Scan], nodes: &[u16]) -> (u64, u64, usize) {
         let scans = scans.iter().map(|scan| (scan.kept_as, scan.clone())).collect();
         let facts = RunFacts { nodes: nodes.to_vec(), ..RunFacts::default() };
         let finding = replicas_agree(&Evidence { statuses, scans, facts, ..Evidence::default() });
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn digests_match_at_the_same_index() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine")];
-        let with = |statuses| judged(statuses, &scans, &[1, 2]);
+        let with = |statuses| check(statuses, &scans, &[1, 2]);
         assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "five"), sample(1, 6, "six")]), (7, 0, 0));
         assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "other")]).1, 1);
         assert_eq!(with(vec![sample(1, 9, "other")]).1, 2, "each scan differs from the sample");
@@ -103,17 +103,17 @@ mod tests {
     fn records_match_the_digest_and_other_replicas() {
         let mut changed = scanned(2, 9, "nine");
         changed.header.scanned_digest = "other".into();
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), changed], &[1, 2]).1, 1);
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine"), changed], &[1, 2]).1, 1);
         let other_records = Scan { fingerprint: [8; 32], ..scanned(2, 9, "nine") };
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), other_records.clone()], &[1, 2]).1, 1);
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine"), other_records.clone()], &[1, 2]).1, 1);
         let of_another_index = Scan { fingerprint: [8; 32], ..scanned(2, 8, "eight") };
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), of_another_index], &[1, 2]).1, 0);
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine"), of_another_index], &[1, 2]).1, 0);
     }
 
     #[test]
     fn missing_digest_is_not_agreement() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine"), scanned(3, 9, "")];
-        assert_eq!(judged(vec![], &scans, &[1, 2, 3]), (5, 0, 1));
+        assert_eq!(check(vec![], &scans, &[1, 2, 3]), (5, 0, 1));
         let digests = vec![(1, 4, "four".into()), (2, 4, "".into())];
         let finding = replicas_agree(&Evidence { digests, ..Evidence::default() });
         assert_eq!(finding.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(), [Some(4)]);
@@ -121,9 +121,9 @@ mod tests {
 
     #[test]
     fn digests_without_a_common_index_are_inconclusive() {
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine"), scanned(2, 8, "eight")], &[1, 2]), (4, 0, 1));
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine")], &[1]), (2, 0, 0));
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine"), scanned(2, 8, "eight")], &[1, 2]), (4, 0, 1));
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1]), (2, 0, 0));
         // One is not scanned, and so nothing is compared either.
-        assert_eq!(judged(vec![], &[scanned(1, 9, "nine")], &[1, 2]), (2, 0, 2));
+        assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1, 2]), (2, 0, 2));
     }
 }

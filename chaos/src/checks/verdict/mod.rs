@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::evidence::{Ended, Moment};
+use crate::checks::evidence::{CallSummary, OutcomeKind};
 use crate::checks::failures_2024::{Failure2024, failures_2024};
 use crate::checks::liveness::fault_times::{FaultTimes, fault_times};
 use crate::checks::liveness::overload::{Goodput, goodput};
 use crate::checks::liveness::resource_growth::{Growth, growths};
 use crate::checks::liveness::timeline::{self, Acknowledged};
-use crate::checks::{Evidence, Finding, OfLots, Replay, coverage};
+use crate::checks::{Evidence, Finding, Replay, ShardResults, coverage};
 use crate::history::{Phase, Purpose, Sizing};
 use crate::util::stats::MS;
 use crate::util::stats::{Spread, float, ms, percent, percentile, tenths};
@@ -167,7 +167,7 @@ pub struct Verdict {
     pub judged_in_ms: u64,
     /// The same time, by stage.
     #[serde(default)]
-    pub judging_ms: JudgingMs,
+    pub judging_ms: CheckDurations,
     /// The command that repeats this run.
     pub command: String,
     pub versions: BTreeMap<String, String>,
@@ -175,7 +175,7 @@ pub struct Verdict {
 
 /// Duration of each stage of the checker, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JudgingMs {
+pub struct CheckDurations {
     /// Reading and sorting the run's files.
     pub reading: u64,
     /// Replaying the log on the model.
@@ -231,9 +231,9 @@ impl Verdict {
         evidence: &Evidence,
         replay: &Replay,
         writes: &[Acknowledged],
-        of_lots: OfLots,
+        of_lots: ShardResults,
         invariants: Vec<Finding>,
-        judging_ms: JudgingMs,
+        judging_ms: CheckDurations,
     ) -> Self {
         let facts = &evidence.facts;
         let traffic = traffic(evidence);
@@ -243,10 +243,10 @@ impl Verdict {
         let orders_issued = issues.len() as u64;
         let leader_kills = timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
         let failures_2024 = failures_2024(evidence, replay, writes, of_lots.failures, &invariants);
-        let findings = all(&invariants, &failures_2024);
+        let findings = all_findings(&invariants, &failures_2024);
         Self {
             schema: VERDICT_SCHEMA,
-            verdict: judge(&findings),
+            verdict: overall_ruling(&findings),
             safety: Some(gate::safety(&findings)),
             objectives: Some(Objectives::of(&findings)),
             scenario: facts.scenario.clone(),
@@ -279,7 +279,7 @@ impl Verdict {
     pub fn rest_on(&mut self, finding: Finding) {
         self.invariants = vec![finding];
         self.failures_2024.clear();
-        self.verdict = judge(&self.invariants);
+        self.verdict = overall_ruling(&self.invariants);
         self.safety = Some(gate::safety(&self.invariants));
         self.objectives = Some(Objectives::Inconclusive);
     }
@@ -292,16 +292,16 @@ impl Verdict {
     /// All findings: the invariants, then the failures of September 2024.
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
-        all(&self.invariants, &self.failures_2024)
+        all_findings(&self.invariants, &self.failures_2024)
     }
 }
 
-fn all(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding> {
+fn all_findings(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding> {
     invariants.iter().cloned().chain(failures.iter().map(Failure2024::finding)).collect()
 }
 
 /// A violation stands whatever else is missing. The run holds only if every check was conclusive.
-fn judge(findings: &[Finding]) -> Ruling {
+fn overall_ruling(findings: &[Finding]) -> Ruling {
     if findings.iter().any(|finding| finding.violations > 0) {
         Ruling::Violated
     } else if findings.is_empty() || findings.iter().any(|finding| !finding.inconclusive.is_empty()) {
@@ -348,19 +348,19 @@ fn availability(evidence: &Evidence, writes: &[Acknowledged], traffic: &Range<u6
 
 /// Whether the call got a definite response before its deadline.
 #[must_use]
-pub const fn is_answered(call: &Moment) -> bool {
-    !matches!(call.ended, Ended::NotDone | Ended::Unknown)
+pub const fn is_answered(call: &CallSummary) -> bool {
+    !matches!(call.ended, OutcomeKind::NotDone | OutcomeKind::Unknown)
 }
 
 fn calls(evidence: &Evidence) -> Calls {
     let mut calls = Calls { total: evidence.moments.len() as u64, ..Calls::default() };
     for call in &evidence.moments {
         match call.ended {
-            Ended::Written => calls.written += 1,
-            Ended::Read => calls.read += 1,
-            Ended::Refused | Ended::RefusedThere => calls.refused += 1,
-            Ended::NotDone => calls.not_done += 1,
-            Ended::Unknown => calls.unknown += 1,
+            OutcomeKind::Written => calls.written += 1,
+            OutcomeKind::Read => calls.read += 1,
+            OutcomeKind::Refused | OutcomeKind::RefusedThere => calls.refused += 1,
+            OutcomeKind::NotDone => calls.not_done += 1,
+            OutcomeKind::Unknown => calls.unknown += 1,
         }
     }
     calls
@@ -385,10 +385,10 @@ mod tests {
 
     #[test]
     fn violated_outranks_inconclusive_outranks_held() {
-        assert_eq!(judge(&[finding(0, false), finding(0, false)]), Ruling::Held);
-        assert_eq!(judge(&[finding(0, false), finding(0, true)]), Ruling::Inconclusive);
-        assert_eq!(judge(&[finding(0, true), finding(1, false)]), Ruling::Violated);
-        assert_eq!(judge(&[]), Ruling::Inconclusive);
+        assert_eq!(overall_ruling(&[finding(0, false), finding(0, false)]), Ruling::Held);
+        assert_eq!(overall_ruling(&[finding(0, false), finding(0, true)]), Ruling::Inconclusive);
+        assert_eq!(overall_ruling(&[finding(0, true), finding(1, false)]), Ruling::Violated);
+        assert_eq!(overall_ruling(&[]), Ruling::Inconclusive);
     }
     #[test]
     fn failure_of_2024_counts_like_an_invariant() {
@@ -403,7 +403,7 @@ mod tests {
                 inconclusive: unsure.iter().map(|why| (*why).to_owned()).collect(),
                 objectives: crate::checks::ObjectiveResults::default(),
             };
-            judge(&all(&[finding(0, false)], &[failure]))
+            overall_ruling(&all_findings(&[finding(0, false)], &[failure]))
         };
         assert_eq!(judged(0, &[]), Ruling::Held);
         assert_eq!(judged(0, &["never tried"]), Ruling::Inconclusive);

@@ -74,14 +74,14 @@ impl EventTail {
         let mut answers = answers.into_inner();
         // Progress marks arrive every few seconds. Without one, the node is paused or partitioned.
         while self.next.from_index <= index
-            && let Ok(Ok(Some(answer))) = timeout(limits::SILENT_WATCH_MAX, answers.message()).await
+            && let Ok(Ok(Some(answer))) = timeout(limits::WATCH_IDLE_TIMEOUT, answers.message()).await
         {
-            self.take(&answer)?;
+            self.append(&answer)?;
         }
         Ok(())
     }
 
-    fn take(&mut self, answer: &WatchLedgerResponse) -> anyhow::Result<()> {
+    fn append(&mut self, answer: &WatchLedgerResponse) -> anyhow::Result<()> {
         if answer.entry.is_some() {
             self.writer.write(answer).context("writing events.bin")?;
         }

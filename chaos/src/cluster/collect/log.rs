@@ -34,7 +34,7 @@ impl LogFile {
 
     /// Appends every entry that the node has not purged.
     pub(super) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
-        let status = node.status().await.ok_or_else(|| no_answer(node.id()))?;
+        let status = node.status().await.ok_or_else(|| no_response(node.id()))?;
         let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
         let mut entries = Export::open(node, from_index).await?;
         while let Some(entry) = entries.next().await? {
@@ -54,13 +54,13 @@ pub struct LogTail {
     file: LogFile,
     next_index: u64,
     /// The error of the last failed read.
-    trouble: Option<String>,
+    last_error: Option<String>,
 }
 
 impl LogTail {
     #[must_use]
     pub const fn new(file: LogFile) -> Self {
-        Self { file, next_index: 0, trouble: None }
+        Self { file, next_index: 0, last_error: None }
     }
 
     /// Reads until `stop`, from the first node that has new entries. A node without any may be
@@ -83,7 +83,7 @@ impl LogTail {
                     Ok(()) if self.next_index > next_index => break,
                     Ok(()) => {}
                     // The next node may be up, or reach back further.
-                    Err(ReadError::Node(error)) => self.trouble = Some(error),
+                    Err(ReadError::Node(error)) => self.last_error = Some(error),
                     Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
                 }
                 turn += 1;
@@ -102,13 +102,13 @@ impl LogTail {
             }
             match self.read_from(node).await {
                 Ok(()) => {}
-                Err(ReadError::Node(error)) => self.trouble = Some(error),
+                Err(ReadError::Node(error)) => self.last_error = Some(error),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
         }
         let mut errors = Vec::new();
         if self.next_index <= index {
-            let (next, error) = (self.next_index, self.trouble.take().unwrap_or_default());
+            let (next, error) = (self.next_index, self.last_error.take().unwrap_or_default());
             errors.push(format!("the exported log ends before index {next}, but must reach {index}: {error}"));
         }
         for node in cluster.nodes() {
@@ -152,17 +152,17 @@ impl Export {
     async fn open(node: &Node, from_index: u64) -> Result<Self, ReadError> {
         let (mut admin, id) = (node.admin(), node.id());
         let opening = admin.export_log(ExportLogRequest { from_index });
-        let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening).await.map_err(|_| no_answer(id))?;
+        let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
         Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })
     }
 
     async fn next(&mut self) -> Result<Option<ExportLogResponse>, ReadError> {
         let next = tokio::time::timeout(limits::ADMIN_DEADLINE, self.entries.message()).await;
-        next.map_err(|_| no_answer(self.node))?.map_err(|status| refused(self.node, &status))
+        next.map_err(|_| no_response(self.node))?.map_err(|status| refused(self.node, &status))
     }
 }
 
-fn no_answer(node: u16) -> ReadError {
+fn no_response(node: u16) -> ReadError {
     ReadError::Node(format!("node {node}: no response"))
 }
 

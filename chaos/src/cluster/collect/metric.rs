@@ -24,14 +24,14 @@ pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
         let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
         let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
         let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
-        value(std::str::from_utf8(&page)?, PAYMENTS_SHED).with_context(|| format!("{PAYMENTS_SHED} is missing"))
+        counter_value(std::str::from_utf8(&page)?, PAYMENTS_SHED).with_context(|| format!("{PAYMENTS_SHED} is missing"))
     };
     let answered = tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await.context("no response")?;
     answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
 }
 
 /// The value of a counter in the Prometheus text format.
-fn value(page: &str, series: &str) -> Option<u64> {
+fn counter_value(page: &str, series: &str) -> Option<u64> {
     page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse().ok())
 }
 
@@ -44,7 +44,7 @@ mod tests {
         let page = "# TYPE stampede_admission_shed_total counter\n\
                     stampede_admission_shed_total{class=\"new_order\"} 7\n\
                     stampede_admission_shed_total{class=\"confirmation\"} 3\n";
-        assert_eq!(value(page, PAYMENTS_SHED), Some(3));
-        assert_eq!(value("", PAYMENTS_SHED), None);
+        assert_eq!(counter_value(page, PAYMENTS_SHED), Some(3));
+        assert_eq!(counter_value("", PAYMENTS_SHED), None);
     }
 }

@@ -22,7 +22,7 @@ use log::ReadError;
 pub use events::EventTail;
 pub use log::{LogFile, LogTail};
 pub use metric::payments_shed;
-pub use watch::{note_status, sample_status, watch_footprints, watch_node};
+pub use watch::{record_status, sample_status, watch_footprints, watch_node};
 
 /// Waits for the stop signal, or for its sender to be dropped.
 async fn stopped(stop: &mut tokio::sync::watch::Receiver<bool>) {
@@ -41,7 +41,7 @@ fn interval(period: Duration) -> tokio::time::Interval {
 ///
 /// # Errors
 /// The history or `log.bin` cannot be written.
-pub async fn read_through(node: &Node, recorder: &Recorder, log: &LogFile) -> anyhow::Result<()> {
+pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> anyhow::Result<()> {
     if let Ok(Some(header)) = tokio::time::timeout(limits::SCAN_DEADLINE, read_ledger(node)).await {
         let (at_ns, log_index) = (recorder.now_ns(), header.applied_index);
         for digest in [header.digest, header.scanned_digest] {

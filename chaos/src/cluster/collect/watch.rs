@@ -60,7 +60,7 @@ pub async fn watch_footprints(
 /// The history can no longer be written.
 pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
     match node.status().await {
-        Some(status) => note_status(node.id(), &status, recorder),
+        Some(status) => record_status(node.id(), &status, recorder),
         None => Ok(()),
     }
 }
@@ -69,7 +69,7 @@ pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), Histo
 ///
 /// # Errors
 /// The history can no longer be written.
-pub fn note_status(node: u16, status: &GetStatusResponse, recorder: &Recorder) -> Result<(), HistoryClosed> {
+pub fn record_status(node: u16, status: &GetStatusResponse, recorder: &Recorder) -> Result<(), HistoryClosed> {
     recorder.record(Record::Status(Box::new(sample(node, status, recorder.now_ns()))))
 }
 
@@ -103,7 +103,7 @@ async fn sample_digests(node: &Node, recorder: &Recorder, from_index: u64) -> Re
     let Ok(Ok(response)) = tokio::time::timeout(limits::STATUS_DEADLINE, request).await else { return Ok(from_index) };
     let digests = response.into_inner().digests;
     let newest = digests.last().map(|digest| digest.log_index);
-    for (log_index, digest) in kept(&digests) {
+    for (log_index, digest) in digests_to_keep(&digests) {
         recorder.record(Record::Digest { at_ns: recorder.now_ns(), node: node.id(), log_index, digest })?;
     }
     // A restarted node may be behind this index. It is still asked from here.
@@ -113,7 +113,7 @@ async fn sample_digests(node: &Node, recorder: &Recorder, from_index: u64) -> Re
 /// Keeps the same indexes for every node: multiples of the stride, and the newest. A node must have
 /// a digest for each index that it applied, so an index that it omitted is kept with an empty
 /// digest.
-fn kept(digests: &[IndexDigest]) -> Vec<(u64, Text)> {
+fn digests_to_keep(digests: &[IndexDigest]) -> Vec<(u64, Text)> {
     let newest = digests.last().map(|digest| digest.log_index);
     let is_kept = |index: u64| index.is_multiple_of(limits::DIGEST_STRIDE) || Some(index) == newest;
     let mut kept = Vec::new();
@@ -138,7 +138,7 @@ mod tests {
     fn omitted_index_is_kept_with_empty_digest() {
         let listed = |indexes: &[u64]| {
             let digests = indexes.iter().map(|index| IndexDigest { log_index: *index, digest: format!("{index:x}") });
-            let kept = kept(&digests.collect::<Vec<_>>());
+            let kept = digests_to_keep(&digests.collect::<Vec<_>>());
             kept.into_iter().map(|(index, digest)| (index, digest.to_string())).collect::<Vec<_>>()
         };
         let own = |index: u64| (index, format!("{index:x}"));

@@ -21,8 +21,8 @@ use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::run;
 use crate::run::drill::drill;
 use crate::run::interrupt::Interrupt;
-use crate::run::outcome::Judgement;
-use crate::run::progress::Live;
+use crate::run::outcome::RunResult;
+use crate::run::progress::ProgressMode;
 use crate::say;
 use crate::scenario::Scenario;
 use table::Row;
@@ -189,10 +189,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for bug in PLANTED_BUGS.iter().filter(|bug| options.only.is_empty() || options.only.contains(&bug.number)) {
         let mut row = Row::of(bug);
         for find in 0..options.finds {
-            match hunt(options, bug, find * options.seeds + 1, interrupt)? {
-                Hunt::Found { by, seconds } => row.add(&by, seconds),
-                Hunt::Missed => all_well = false,
-                Hunt::Interrupted => return Ok(Exit::Interrupted),
+            match search_for_bug(options, bug, find * options.seeds + 1, interrupt)? {
+                SearchResult::Found { by, seconds } => row.add(&by, seconds),
+                SearchResult::Missed => all_well = false,
+                SearchResult::Interrupted => return Ok(Exit::Interrupted),
             }
         }
         rows.push(row);
@@ -217,7 +217,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     Ok(if all_well { Exit::Held } else { Exit::Violated })
 }
 
-enum Hunt {
+enum SearchResult {
     /// These expected invariants were violated.
     Found {
         by: Vec<String>,
@@ -227,7 +227,7 @@ enum Hunt {
     Interrupted,
 }
 
-fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interrupt) -> anyhow::Result<Hunt> {
+fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interrupt) -> anyhow::Result<SearchResult> {
     let node = options.planted.clone();
     let binaries = Binaries { node, planted_bug: Some(bug.number), tool: options.sound.tool.clone() };
     let start = Instant::now();
@@ -235,13 +235,13 @@ fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interr
     for seed in (first_seed..).take(usize::try_from(options.seeds).unwrap_or(usize::MAX)) {
         let judgement = one_run(bug.scenario, seed, &binaries, interrupt)?;
         if judgement.exit == Exit::Interrupted {
-            return Ok(Hunt::Interrupted);
+            return Ok(SearchResult::Interrupted);
         }
         let named: Vec<&str> = judgement.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
         if judgement.exit == Exit::Violated && !named.is_empty() {
             let (names, seconds) = (named.join(" "), start.elapsed().as_secs());
             say!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
-            return Ok(Hunt::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
+            return Ok(SearchResult::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
         }
         last = Some(judgement);
     }
@@ -249,16 +249,17 @@ fn hunt(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interr
     if let Some(judgement) = last {
         say!("             last run: {}", judgement.summary());
     }
-    Ok(Hunt::Missed)
+    Ok(SearchResult::Missed)
 }
 
 /// Runs one drill without progress output. A failure of the tool is returned as such, never as a
 /// violation.
-fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt) -> anyhow::Result<Judgement> {
+fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt) -> anyhow::Result<RunResult> {
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
     let nodes = Nodes::Started(binaries.clone());
-    let options = run::Options { scenario: loaded, text, seed, out: None, nodes, live: Live::Nothing, metrics: None, command };
+    let options =
+        run::Options { scenario: loaded, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
     match drill(&options, interrupt) {
         Ok((folder, judgement)) => {
             // The nodes' data from dozens of runs would fill the disk.
@@ -266,7 +267,7 @@ fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt
             Ok(judgement)
         }
         // A bug may keep the cluster from forming. The caller reports that and tries the next seed.
-        Err(error) => Ok(Judgement::of_failure(&error)),
+        Err(error) => Ok(RunResult::of_failure(&error)),
     }
 }
 

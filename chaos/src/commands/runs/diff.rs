@@ -1,5 +1,7 @@
 //! The `diff` command: compares the results and statistics of two runs.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -32,7 +34,10 @@ pub struct Difference {
 
 #[must_use]
 pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
-    let (of_a, of_b) = (facts(a), facts(b));
+    // Titles may be reworded between versions, so findings are matched by id.
+    let findings = [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);
+    let titles: BTreeMap<String, String> = findings.map(|finding| (finding.id, finding.name)).collect();
+    let (of_a, of_b) = (facts(a, &titles), facts(b, &titles));
     let find = |facts: &[Fact], what: &str| facts.iter().find(|fact| fact.what == what).map(|fact| fact.value.clone());
     let only_b = of_b.iter().filter(|fact| find(&of_a, &fact.what).is_none());
     let mut comparison = Comparison { differences: Vec::new(), same: 0 };
@@ -42,7 +47,7 @@ pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
             comparison.same += 1;
             continue;
         }
-        let figures = a.as_f64().zip(b.as_f64()).filter(|(a, _)| fact.is_figure && *a > 0.0);
+        let figures = a.as_f64().zip(b.as_f64()).filter(|(a, _)| fact.is_measurement && *a > 0.0);
         let ratio = figures.map(|(a, b)| (b / a * 100.0).round() / 100.0);
         comparison.differences.push(Difference { what: fact.what.clone(), a, b, ratio });
     }
@@ -54,33 +59,35 @@ struct Fact {
     what: String,
     value: Value,
     /// A ratio is meaningful for a measurement, but not for a number such as the seed.
-    is_figure: bool,
+    is_measurement: bool,
 }
 
 impl Fact {
-    fn told(what: impl Into<String>, value: impl Serialize) -> Self {
-        Self { what: what.into(), value: json!(value), is_figure: false }
+    fn label(what: impl Into<String>, value: impl Serialize) -> Self {
+        Self { what: what.into(), value: json!(value), is_measurement: false }
     }
 
-    fn figure(what: impl Into<String>, value: impl Serialize) -> Self {
-        Self { what: what.into(), value: json!(value), is_figure: true }
+    fn measurement(what: impl Into<String>, value: impl Serialize) -> Self {
+        Self { what: what.into(), value: json!(value), is_measurement: true }
     }
 }
 
 /// The values of a run, in display order.
-fn facts(run: &PastRun) -> Vec<Fact> {
+fn facts(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> {
     let mut facts = vec![
-        Fact::told("scenario", &run.facts.scenario),
-        Fact::told("scenario's text", fingerprint(run)),
-        Fact::told("seed", run.facts.seed),
+        Fact::label("scenario", &run.facts.scenario),
+        Fact::label("scenario's text", fingerprint(run)),
+        Fact::label("seed", run.facts.seed),
     ];
-    facts.extend(run.facts.versions.iter().map(|(program, version)| Fact::told(format!("build of {program}"), version)));
-    facts.extend([Fact::told("exit", run.facts.exit), Fact::told("verdict", run.ruling())]);
+    facts.extend(run.facts.versions.iter().map(|(program, version)| Fact::label(format!("build of {program}"), version)));
+    facts.extend([Fact::label("exit", run.facts.exit), Fact::label("verdict", run.ruling())]);
     if let Some(verdict) = &run.verdict {
-        facts.extend([Fact::told("safety", verdict.safety), Fact::told("objectives", verdict.objectives)]);
+        facts.extend([Fact::label("safety", verdict.safety), Fact::label("objectives", verdict.objectives)]);
         let findings = verdict.findings();
-        facts.extend(findings.iter().map(|finding| Fact::told(format!("{} {}", finding.id, finding.name), state(finding))));
-        facts.extend(figures(verdict));
+        facts.extend(
+            findings.iter().map(|finding| Fact::label(format!("{} {}", finding.id, titles[&finding.id]), state(finding))),
+        );
+        facts.extend(measurements(verdict));
     }
     facts
 }
@@ -99,25 +106,25 @@ fn state(finding: &Finding) -> String {
     }
 }
 
-fn figures(verdict: &Verdict) -> Vec<Fact> {
+fn measurements(verdict: &Verdict) -> Vec<Fact> {
     let latency = verdict.latency_ms;
     let mut figures = vec![
-        Fact::figure("orders/s", verdict.orders_per_s),
-        Fact::figure("measured capacity, orders/s", verdict.sizing.map(|sizing| sizing.capacity_per_s)),
-        Fact::figure("latency p50, ms", latency.map(|latency| latency.p50)),
-        Fact::figure("latency p99, ms", latency.map(|latency| latency.p99)),
-        Fact::figure("latency max, ms", latency.map(|latency| latency.max)),
-        Fact::figure("machine's own sync max, ms", verdict.machine_sync_ms.map(|sync| sync.max)),
-        Fact::figure("answered at once, %", verdict.availability.map(|availability| availability.answered_percent)),
-        Fact::figure("calls unknown", verdict.calls.unknown),
-        Fact::figure("longest pause of writes, ms", verdict.write_pause_ms.max),
-        Fact::figure("duration, s", verdict.run_s),
+        Fact::measurement("orders/s", verdict.orders_per_s),
+        Fact::measurement("measured capacity, orders/s", verdict.sizing.map(|sizing| sizing.capacity_per_s)),
+        Fact::measurement("latency p50, ms", latency.map(|latency| latency.p50)),
+        Fact::measurement("latency p99, ms", latency.map(|latency| latency.p99)),
+        Fact::measurement("latency max, ms", latency.map(|latency| latency.max)),
+        Fact::measurement("machine's own sync max, ms", verdict.machine_sync_ms.map(|sync| sync.max)),
+        Fact::measurement("answered at once, %", verdict.availability.map(|availability| availability.answered_percent)),
+        Fact::measurement("calls unknown", verdict.calls.unknown),
+        Fact::measurement("longest pause of writes, ms", verdict.write_pause_ms.max),
+        Fact::measurement("duration, s", verdict.run_s),
     ];
     for kind in by_kind(&verdict.fault_times) {
-        figures.push(Fact::figure(format!("{} landed", kind.kind), kind.landed));
+        figures.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));
         for (what, spread) in [("detected", kind.detected_ms), ("writes", kind.writes_ms), ("recovered", kind.recovered_ms)] {
-            figures.push(Fact::figure(format!("{} {what} p50, ms", kind.kind), spread.map(|spread| spread.p50)));
-            figures.push(Fact::figure(format!("{} {what} max, ms", kind.kind), spread.map(|spread| spread.max)));
+            figures.push(Fact::measurement(format!("{} {what} p50, ms", kind.kind), spread.map(|spread| spread.p50)));
+            figures.push(Fact::measurement(format!("{} {what} max, ms", kind.kind), spread.map(|spread| spread.max)));
         }
     }
     figures

@@ -11,7 +11,7 @@ use crate::checks::liveness::fault_times::{FaultTimes, by_kind};
 use crate::checks::liveness::overload::Goodput;
 use crate::checks::verdict::{Pause, Verdict};
 use crate::limits;
-use crate::util::stats::{Spread, duration, moment, wall_time};
+use crate::util::stats::{Spread, duration, timestamp, wall_time};
 
 /// Violations of one invariant that are printed; `report.html` has more.
 const VIOLATIONS_SHOWN: usize = 3;
@@ -56,7 +56,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     writeln!(text, "exit      {}", run.exit())?;
     match &run.verdict {
         Some(verdict) => {
-            write_figures(text, verdict)?;
+            write_statistics(text, verdict)?;
             write_faults(text, &verdict.fault_times)?;
             write_held(text, verdict)?;
             write_findings(text, &verdict.findings())?;
@@ -67,7 +67,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     writeln!(text, "again     {}", facts.command)
 }
 
-fn write_figures(text: &mut String, verdict: &Verdict) -> fmt::Result {
+fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(run_s) = verdict.run_s {
         writeln!(text, "duration  {}, including {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
     }
@@ -124,13 +124,13 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
             fault.fault.to_string(),
             fault.kind.clone(),
             nodes.join(","),
-            fault.injected_ms.map_or("no target".into(), moment),
+            fault.injected_ms.map_or("no target".into(), timestamp),
             if fault.effective_ms.is_some() { "yes" } else { "no" }.into(),
             after(fault.detected_after_ms),
             after(fault.new_leader_after_ms),
             after(fault.writes_after_ms),
             after(fault.recovered_after_ms),
-            fault.healed_ms.map_or("-".into(), moment),
+            fault.healed_ms.map_or("-".into(), timestamp),
         ]
     };
     let header = ["fault", "kind", "nodes", "injected", "effective", "detected", "new leader", "writes", "recovered", "healed"];

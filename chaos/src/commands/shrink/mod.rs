@@ -53,7 +53,7 @@ pub struct Options {
 }
 
 /// The failed run to shrink.
-pub struct Failed {
+pub struct FailedRun {
     run: String,
     seed: u64,
     scenario: Scenario,
@@ -64,7 +64,7 @@ pub struct Failed {
     build: Option<String>,
 }
 
-impl Failed {
+impl FailedRun {
     /// # Errors
     /// The run violated no invariant, or its scenario or plan cannot be parsed.
     pub fn read(run: &PastRun) -> anyhow::Result<Self> {
@@ -89,7 +89,7 @@ impl Failed {
     }
 
     /// A warning if the node program differs from the one that the run used.
-    fn other_build(&self, now: &str) -> Option<String> {
+    fn build_mismatch(&self, now: &str) -> Option<String> {
         let then = self.build.as_deref().filter(|then| *then != now)?;
         Some(format!("the node program differs from the run's: it was `{then}`, and is `{now}`"))
     }
@@ -109,7 +109,7 @@ fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario 
 ///
 /// # Errors
 /// The tool or its environment failed.
-pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
+pub fn shrink(failed: &FailedRun, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
         say!("this machine cannot run the scenario: it lacks {missing}");
         return Ok(Exit::Inconclusive);
@@ -122,7 +122,7 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
     say!("shrinking {}, seed {}: {count} faults, violated: {violated}", failed.run, failed.seed);
     say!("nodes     {}", options.binaries.node.display());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
-    if let Some(note) = failed.other_build(&runtime.block_on(node_version(&options.binaries))) {
+    if let Some(note) = failed.build_mismatch(&runtime.block_on(node_version(&options.binaries))) {
         say!("note      {note}");
     }
     drop(runtime);
@@ -130,7 +130,7 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
         binaries: &options.binaries,
         interrupt,
         seed: failed.seed,
-        named: subject(&failed.violated),
+        to_reproduce: violations_to_reproduce(&failed.violated),
         folder: folder.clone(),
         repeats: options.repeats,
         runs_max: options.runs_max,
@@ -139,15 +139,15 @@ pub fn shrink(failed: &Failed, options: &Options, interrupt: &Interrupt) -> anyh
     };
     let found = search::smallest(count, |kept| {
         let what = format!("{} of {count} faults: {}", kept.len(), pieces.names(kept));
-        trials.of(&pieces.keep(kept), &what)
+        trials.test(&pieces.keep(kept), &what)
     });
     lighten(&mut trials);
-    told(failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
+    report_result(failed, &found, trials.tally, &options.binaries, &folder.join(FILE))
 }
 
 /// The violations that a smaller run must reproduce. Noise alone can violate a timing check, so
 /// those count only if nothing else was violated.
-fn subject(violated: &[String]) -> BTreeSet<String> {
+fn violations_to_reproduce(violated: &[String]) -> BTreeSet<String> {
     const TIMING_CHECKS: [&str; 6] = [
         Invariant::UnknownsResolve.id(),
         Invariant::Recovery.id(),
@@ -167,14 +167,14 @@ fn lighten(trials: &mut Trials<'_>) {
             && let Some(candidate) = trials.tally.smallest.as_ref().and_then(|smallest| step(&smallest.scenario))
         {
             let (phase, orders) = (candidate.phases.faults, candidate.traffic.orders);
-            if trials.of(&candidate, &format!("{what}: {phase} of faults, {orders}")) != Trial::Fails {
+            if trials.test(&candidate, &format!("{what}: {phase} of faults, {orders}")) != Trial::Fails {
                 break;
             }
         }
     }
 }
 
-fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file: &Path) -> anyhow::Result<Exit> {
+fn report_result(failed: &FailedRun, found: &Found, tally: Tally, binaries: &Binaries, file: &Path) -> anyhow::Result<Exit> {
     let exit = match tally.stopped {
         Some(Stopped::Interrupted) => Exit::Interrupted,
         Some(Stopped::Residue) => Exit::Residue,
@@ -182,18 +182,18 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
     };
     let Some(smallest) = tally.smallest else {
         // If no run could be checked, the tool failed, and nothing is known about the system.
-        if let (0, Some(failure)) = (tally.judged, tally.failure) {
+        if let (0, Some(failure)) = (tally.checked, tally.failure) {
             return Err(failure);
         }
         say!("nothing to shrink: none of {} runs violated {} again", tally.runs, failed.violated.join(" or "));
-        if tally.unjudged > 0 {
-            say!("{} of them could not be checked", tally.unjudged);
+        if tally.unchecked > 0 {
+            say!("{} of them could not be checked", tally.unchecked);
         }
         return Ok(if exit == Exit::Held { Exit::Inconclusive } else { exit });
     };
     let is_minimal = matches!(found, Found::Smallest { is_minimal: true, .. });
     let again = binaries.run_command(file.display(), failed.seed);
-    let text = smallest_file(failed, &smallest, is_minimal, tally.unjudged, &again)?;
+    let text = smallest_file(failed, &smallest, is_minimal, tally.unchecked, &again)?;
     std::fs::write(file, &text).with_context(|| format!("writing {}", file.display()))?;
     say!("\n{text}");
     say!("runs    {}, over {} candidates", tally.runs, tally.candidates);
@@ -201,7 +201,13 @@ fn told(failed: &Failed, found: &Found, tally: Tally, binaries: &Binaries, file:
     Ok(exit)
 }
 
-fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, unjudged: u32, again: &str) -> anyhow::Result<String> {
+fn smallest_file(
+    failed: &FailedRun,
+    smallest: &Smallest,
+    is_minimal: bool,
+    unjudged: u32,
+    again: &str,
+) -> anyhow::Result<String> {
     let (run, seed, broken) = (&failed.run, failed.seed, failed.violated.join(" "));
     let (runs, violated) = (smallest.runs, smallest.violated.join(" "));
     let mut text = String::new();
@@ -214,19 +220,19 @@ fn smallest_file(failed: &Failed, smallest: &Smallest, is_minimal: bool, unjudge
         writeln!(text, "# {unjudged} of the search's runs could not be checked: some faults may be unnecessary.")?;
     }
     writeln!(text, "# Again: {again}")?;
-    Ok(text + &as_file(&smallest.scenario)?)
+    Ok(text + &to_toml(&smallest.scenario)?)
 }
 
 /// Serialises a scenario.
 ///
 /// # Errors
 /// A value cannot be written as TOML.
-fn as_file(scenario: &Scenario) -> anyhow::Result<String> {
+fn to_toml(scenario: &Scenario) -> anyhow::Result<String> {
     toml::to_string(scenario).context("writing the scenario as TOML")
 }
 
 /// `target/drills/<time>-shrink-<scenario>-<seed>`
-fn default_folder(failed: &Failed) -> PathBuf {
+fn default_folder(failed: &FailedRun) -> PathBuf {
     let name = format!("shrink-{}", failed.scenario.name);
     run::default_folder(&name, failed.seed, run::wall_clock())
 }
@@ -238,10 +244,10 @@ mod tests {
     use super::*;
     use crate::faults::plan;
 
-    fn failed() -> Failed {
+    fn failed() -> FailedRun {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let plan = plan::plan(&scenario, 7);
-        Failed {
+        FailedRun {
             run: "a-run".into(),
             seed: 7,
             scenario,
@@ -266,7 +272,7 @@ mod tests {
     fn file_of(tally: Tally) -> String {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
-        told(&failed(), &Found::Smallest { kept: vec![1], is_minimal: true }, tally, &planted(), &file).unwrap();
+        report_result(&failed(), &Found::Smallest { kept: vec![1], is_minimal: true }, tally, &planted(), &file).unwrap();
         std::fs::read_to_string(file).unwrap()
     }
 
@@ -274,7 +280,7 @@ mod tests {
         let failed = failed();
         let scenario = Pieces::of(&failed.scenario, &failed.plan).keep(&[1]);
         let smallest = Smallest { scenario, runs: 2, violated: vec!["V11".into()] };
-        Tally { candidates: 4, runs: 9, judged: 9, smallest: Some(smallest), stopped, ..Tally::default() }
+        Tally { candidates: 4, runs: 9, checked: 9, smallest: Some(smallest), stopped, ..Tally::default() }
     }
 
     #[test]
@@ -282,7 +288,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         let found = Found::Smallest { kept: vec![1], is_minimal: true };
-        assert_eq!(told(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(), Exit::Held);
+        assert_eq!(report_result(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(), Exit::Held);
         let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
         assert_eq!((scenario.name.as_str(), scenario.faults.at.len()), ("smoke-smallest", 1));
         assert!(text.contains("# Shrunk from a-run (seed 7), which violated V1 V11."), "{text}");
@@ -298,7 +304,7 @@ mod tests {
             [(Stopped::Budget, Exit::Held), (Stopped::Interrupted, Exit::Interrupted), (Stopped::Residue, Exit::Residue)]
         {
             let file = folder.path().join(format!("{stopped:?}.toml"));
-            assert_eq!(told(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file).unwrap(), exit);
+            assert_eq!(report_result(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file).unwrap(), exit);
             assert!(std::fs::read_to_string(file).unwrap().contains("cut short"));
         }
     }
@@ -307,9 +313,9 @@ mod tests {
     fn no_recurrence_is_inconclusive_and_no_checked_run_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
-        let of = |tally| told(&failed(), &Found::Nothing, tally, &planted(), &file);
+        let of = |tally| report_result(&failed(), &Found::Nothing, tally, &planted(), &file);
         let failure = || Some(anyhow!("no node program"));
-        let tally = |judged, failure, stopped| Tally { runs: 3, judged, failure, stopped, ..Tally::default() };
+        let tally = |judged, failure, stopped| Tally { runs: 3, checked: judged, failure, stopped, ..Tally::default() };
         assert_eq!(of(tally(3, None, None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, failure(), None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, None, Some(Stopped::Interrupted))).unwrap(), Exit::Interrupted);
@@ -324,20 +330,20 @@ mod tests {
 
     #[test]
     fn different_node_build_is_reported() {
-        assert_eq!(failed().other_build("version 1"), None);
-        assert!(failed().other_build("version 2").unwrap().contains("was `version 1`, and is `version 2`"));
+        assert_eq!(failed().build_mismatch("version 1"), None);
+        assert!(failed().build_mismatch("version 2").unwrap().contains("was `version 1`, and is `version 2`"));
     }
 
     #[test]
     fn unchecked_runs_add_a_caveat() {
-        assert!(file_of(Tally { unjudged: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be checked"));
+        assert!(file_of(Tally { unchecked: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be checked"));
         assert!(!file_of(seen_to_fail(None)).contains("faults may be unnecessary"));
     }
 
     #[test]
     fn timing_violations_count_only_without_others() {
         let violated = ["V1", "V12", "unknown"].map(str::to_owned);
-        assert_eq!(subject(&violated), BTreeSet::from(["V1".to_owned()]));
-        assert_eq!(subject(&violated[1..]).len(), 2);
+        assert_eq!(violations_to_reproduce(&violated), BTreeSet::from(["V1".to_owned()]));
+        assert_eq!(violations_to_reproduce(&violated[1..]).len(), 2);
     }
 }

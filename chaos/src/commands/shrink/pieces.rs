@@ -64,7 +64,7 @@ impl Pieces {
         let mut when = scenario.faults.when;
         for (condition, one) in when.iter_mut().enumerate() {
             let is_kept = |fault: usize| kept().any(|piece| piece == Piece::When { condition, fault });
-            one.faults = only(one.fire_after().zip(&one.faults), is_kept);
+            one.faults = retain_with_times(one.fire_after().zip(&one.faults), is_kept);
         }
         when.retain(|one| !one.faults.is_empty());
         scenario.faults = Faults { random: Vec::new(), at, when };
@@ -107,7 +107,10 @@ fn fault_at(fault: &PlannedFault) -> FaultAt {
 }
 
 /// Filters a condition's faults, and adjusts their delays so that each fires at its original time.
-fn only<'a>(faults: impl Iterator<Item = (Span, &'a FaultWhen)>, is_kept: impl Fn(usize) -> bool) -> Vec<FaultWhen> {
+fn retain_with_times<'a>(
+    faults: impl Iterator<Item = (Span, &'a FaultWhen)>,
+    is_kept: impl Fn(usize) -> bool,
+) -> Vec<FaultWhen> {
     let mut before = Span::default();
     let kept = faults.enumerate().filter(|(fault, _)| is_kept(*fault));
     kept.map(|(_, (at, fault))| {
@@ -121,7 +124,7 @@ fn only<'a>(faults: impl Iterator<Item = (Span, &'a FaultWhen)>, is_kept: impl F
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::shrink::as_file;
+    use crate::commands::shrink::to_toml;
     use crate::faults::plan::plan;
     use crate::scenario::BUILT_IN;
     use crate::scenario::Parameters;
@@ -133,7 +136,7 @@ mod tests {
             let planned = plan(&scenario, 7);
             let pieces = Pieces::of(&scenario, &planned);
             let all: Vec<usize> = (0..pieces.len()).collect();
-            let kept = Scenario::parse(&as_file(&pieces.keep(&all)).unwrap()).unwrap();
+            let kept = Scenario::parse(&to_toml(&pieces.keep(&all)).unwrap()).unwrap();
             let again = plan(&kept, 8);
             let moments = |plan: &Plan| -> Vec<(u32, FaultKind, u64, u64, Parameters)> {
                 let when = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());

@@ -6,16 +6,16 @@ use std::time::Instant;
 
 use anyhow::Context;
 
-use super::as_file;
 use super::search::{Trial, repeated};
+use super::to_toml;
 use crate::checks::Finding;
 use crate::checks::verdict::{Exit, Verdict};
 use crate::cluster::{Binaries, Nodes, remove_data};
 use crate::run;
 use crate::run::drill::drill;
 use crate::run::interrupt::Interrupt;
-use crate::run::outcome::Judgement;
-use crate::run::progress::Live;
+use crate::run::outcome::RunResult;
+use crate::run::progress::ProgressMode;
 use crate::say;
 use crate::scenario::Scenario;
 
@@ -24,7 +24,7 @@ pub(super) struct Trials<'a> {
     pub(super) interrupt: &'a Interrupt,
     pub(super) seed: u64,
     /// A run reproduces the failure if it violates one of these checks.
-    pub(super) named: BTreeSet<String>,
+    pub(super) to_reproduce: BTreeSet<String>,
     /// Holds a folder for each run.
     pub(super) folder: PathBuf,
     pub(super) repeats: u32,
@@ -40,11 +40,11 @@ pub(super) struct Tally {
     pub(super) runs: u32,
     /// Runs that could be checked. `failure` is the error of the last run that the tool could not
     /// finish.
-    pub(super) judged: u32,
+    pub(super) checked: u32,
     pub(super) failure: Option<anyhow::Error>,
     /// Runs without a conclusive result for the original violations. The search treats them as
     /// passed.
-    pub(super) unjudged: u32,
+    pub(super) unchecked: u32,
     /// The last candidate that failed. It is the smallest so far, because candidates only shrink.
     pub(super) smallest: Option<Smallest>,
     /// The reason why no further run starts.
@@ -70,7 +70,7 @@ pub(super) enum Stopped {
 
 impl Trials<'_> {
     /// Runs a candidate up to `repeats` times, until it fails. `what` describes it in the output.
-    pub(super) fn of(&mut self, scenario: &Scenario, what: &str) -> Trial {
+    pub(super) fn test(&mut self, scenario: &Scenario, what: &str) -> Trial {
         self.tally.candidates += 1;
         say!("candidate {:<3} {what}", self.tally.candidates);
         let mut runs = 0;
@@ -90,20 +90,20 @@ impl Trials<'_> {
         self.tally.runs += 1;
         let start = Instant::now();
         let judgement = self.drill(scenario, nth).unwrap_or_else(|error| {
-            let judgement = Judgement::of_failure(&error);
+            let judgement = RunResult::of_failure(&error);
             self.tally.failure = Some(error);
             judgement
         });
-        let (trial, told) = self.ruled(scenario, nth, &judgement);
+        let (trial, told) = self.classify(scenario, nth, &judgement);
         say!("  run {nth} of {}: {told} ({} s)", self.repeats, start.elapsed().as_secs());
         trial
     }
 
-    fn ruled(&mut self, scenario: &Scenario, runs: u32, judgement: &Judgement) -> (Trial, String) {
+    fn classify(&mut self, scenario: &Scenario, runs: u32, judgement: &RunResult) -> (Trial, String) {
         let violated = || judgement.violated.join(" ");
-        self.tally.judged += u32::from(judgement.verdict.is_some());
+        self.tally.checked += u32::from(judgement.verdict.is_some());
         let ruled = match judgement.exit {
-            Exit::Violated if judgement.violated.iter().any(|id| self.named.contains(id)) => {
+            Exit::Violated if judgement.violated.iter().any(|id| self.to_reproduce.contains(id)) => {
                 let violated = judgement.violated.clone();
                 self.tally.smallest = Some(Smallest { scenario: scenario.clone(), runs, violated });
                 (Trial::Fails, format!("fails: {}", judgement.violated.join(" ")))
@@ -121,19 +121,20 @@ impl Trials<'_> {
             _ => (Trial::Holds, format!("no failure: {}", judgement.summary())),
         };
         let findings = judgement.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
-        self.tally.unjudged += u32::from(matches!(ruled.0, Trial::Holds) && !are_cleared(&self.named, &findings));
+        self.tally.unchecked += u32::from(matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings));
         ruled
     }
 
-    fn drill(&self, scenario: &Scenario, nth: u32) -> anyhow::Result<Judgement> {
-        let text = as_file(scenario)?;
+    fn drill(&self, scenario: &Scenario, nth: u32) -> anyhow::Result<RunResult> {
+        let text = to_toml(scenario)?;
         let scenario = Scenario::parse(&text).context("parsing the candidate scenario")?;
         let out = self.folder.join(format!("{:03}-{nth}", self.tally.candidates));
         let file = out.join("scenario.toml");
         let seed = self.seed;
         let command = self.binaries.run_command(file.display(), seed);
         let nodes = Nodes::Started(self.binaries.clone());
-        let options = run::Options { scenario, text, seed, out: Some(out), nodes, live: Live::Nothing, metrics: None, command };
+        let options =
+            run::Options { scenario, text, seed, out: Some(out), nodes, live: ProgressMode::Nothing, metrics: None, command };
         let (folder, judgement) = drill(&options, self.interrupt)?;
         // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
@@ -142,7 +143,7 @@ impl Trials<'_> {
 }
 
 /// Whether each of these checks ran and was conclusive.
-fn are_cleared(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
+fn are_conclusive(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
     named.iter().all(|id| findings.iter().any(|finding| finding.id == *id && finding.inconclusive.is_empty()))
 }
 
@@ -157,7 +158,7 @@ mod tests {
             binaries,
             interrupt,
             seed: 1,
-            named: ["V1".to_owned(), "V11".to_owned()].into(),
+            to_reproduce: ["V1".to_owned(), "V11".to_owned()].into(),
             folder: PathBuf::new(),
             repeats: 3,
             runs_max,
@@ -182,8 +183,8 @@ mod tests {
         ] {
             let mut trials = trials(&binaries, &interrupt, 100);
             let violated = violated.split_whitespace().map(str::to_owned).collect();
-            let judgement = Judgement { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
-            let (trial, told) = trials.ruled(&scenario, 2, &judgement);
+            let judgement = RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
+            let (trial, told) = trials.classify(&scenario, 2, &judgement);
             assert_eq!((trial, trials.tally.stopped), (expected, stopped), "{exit:?}: {told}");
             assert_eq!(trials.tally.smallest.is_some(), expected == Trial::Fails);
         }
@@ -196,7 +197,7 @@ mod tests {
         let mut without_runs = trials(&binaries, &interrupt, 0);
         let mut without_time = Trials { until: Instant::now(), ..trials(&binaries, &interrupt, 100) };
         for trials in [&mut without_runs, &mut without_time] {
-            assert_eq!(trials.of(&scenario, "all of it"), Trial::Untried);
+            assert_eq!(trials.test(&scenario, "all of it"), Trial::Untried);
             assert_eq!((trials.tally.stopped, trials.tally.runs), (Some(Stopped::Budget), 0));
         }
     }
@@ -205,9 +206,9 @@ mod tests {
     fn inconclusive_or_missing_check_does_not_clear_a_candidate() {
         let named = ["V1".to_owned(), "V11".to_owned()].into();
         let mut findings = [Finding::new("V1", ""), Finding::new("V11", "")];
-        assert!(are_cleared(&named, &findings) && !are_cleared(&named, &findings[..1]));
+        assert!(are_conclusive(&named, &findings) && !are_conclusive(&named, &findings[..1]));
         findings[1].unsure("the log has a hole");
-        assert!(!are_cleared(&named, &findings));
+        assert!(!are_conclusive(&named, &findings));
     }
 
     #[test]
@@ -216,12 +217,12 @@ mod tests {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut trials = trials(&binaries, &interrupt, 100);
         for exit in [Exit::ToolFailed, Exit::Guarded, Exit::Interrupted] {
-            trials.ruled(
+            trials.classify(
                 &scenario,
                 1,
-                &Judgement { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None },
+                &RunResult { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None },
             );
         }
-        assert_eq!(trials.tally.unjudged, 2, "after an interrupt the search does not go on");
+        assert_eq!(trials.tally.unchecked, 2, "after an interrupt the search does not go on");
     }
 }

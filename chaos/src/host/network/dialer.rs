@@ -15,9 +15,9 @@ use crate::limits;
 
 /// Connects to loopback addresses in a namespace, or in the host's network if there is none.
 #[derive(Debug, Clone, Default)]
-pub struct Door(Option<Namespace>);
+pub struct Dialer(Option<Namespace>);
 
-impl Door {
+impl Dialer {
     #[must_use]
     pub fn to(namespace: Option<&Namespace>) -> Self {
         Self(namespace.cloned())
@@ -36,7 +36,7 @@ impl Door {
     }
 }
 
-impl Service<Uri> for Door {
+impl Service<Uri> for Dialer {
     type Response = TokioIo<TcpStream>;
     type Error = io::Error;
     type Future = Pin<Box<dyn Future<Output = io::Result<Self::Response>> + Send>>;

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::{Direction, Medium};
+use super::{Direction, LinkControl};
 use crate::scenario::{Share, Size};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Passage {
+pub enum LinkState {
     #[default]
     Free,
     /// Nothing arrives. A proxy buffers the data until the link is free again; the other back ends
@@ -45,7 +45,7 @@ pub struct Impairment {
 
 /// An effect of a link on a packet or a chunk of bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hit {
+pub enum LinkEffect {
     /// Blocked by a cut.
     Cut,
     /// Its connection was reset.
@@ -58,57 +58,57 @@ pub enum Hit {
     Corrupted,
 }
 
-const HITS: usize = 7;
+const EFFECT_COUNT: usize = 7;
 
 /// States and counters of all links. Clones are cheap and share them.
 #[derive(Clone)]
-pub struct Matrix {
-    passages: Arc<watch::Sender<BTreeMap<Direction, Passage>>>,
-    /// Counts since the direction was last set, in the order of [`Hit`].
-    hits: Arc<BTreeMap<Direction, [AtomicU64; HITS]>>,
+pub struct LinkMatrix {
+    states: Arc<watch::Sender<BTreeMap<Direction, LinkState>>>,
+    /// Counts since the direction was last set, in the order of [`LinkEffect`].
+    hits: Arc<BTreeMap<Direction, [AtomicU64; EFFECT_COUNT]>>,
 }
 
-impl Matrix {
+impl LinkMatrix {
     pub(super) fn new(directions: &[Direction]) -> Self {
         let hits = directions.iter().map(|direction| (*direction, Default::default())).collect();
-        Self { passages: Arc::default(), hits: Arc::new(hits) }
+        Self { states: Arc::default(), hits: Arc::new(hits) }
     }
 
-    pub(super) fn of(&self, direction: Direction) -> Passage {
-        self.passages.borrow().get(&direction).copied().unwrap_or_default()
+    pub(super) fn state(&self, direction: Direction) -> LinkState {
+        self.states.borrow().get(&direction).copied().unwrap_or_default()
     }
 
     /// Waits until none of these directions is cut.
     pub(super) async fn until_open(&self, directions: &[Direction]) {
-        self.until(|all| !directions.iter().any(|direction| all.get(direction) == Some(&Passage::Cut))).await;
+        self.until(|all| !directions.iter().any(|direction| all.get(direction) == Some(&LinkState::Cut))).await;
     }
 
     /// Waits until this direction resets connections.
     pub(super) async fn until_reset(&self, direction: Direction) {
-        self.until(|all| all.get(&direction) == Some(&Passage::Reset)).await;
+        self.until(|all| all.get(&direction) == Some(&LinkState::Reset)).await;
     }
 
-    async fn until(&self, is_so: impl Fn(&BTreeMap<Direction, Passage>) -> bool) {
-        let mut passages = self.passages.subscribe();
+    async fn until(&self, is_so: impl Fn(&BTreeMap<Direction, LinkState>) -> bool) {
+        let mut passages = self.states.subscribe();
         // The sender lives as long as this does.
         let _is_so = passages.wait_for(|all| is_so(all)).await;
     }
 
-    pub(super) fn note(&self, direction: Direction, hit: Hit) {
+    pub(super) fn record(&self, direction: Direction, hit: LinkEffect) {
         self.hits[&direction][hit as usize].fetch_add(1, Ordering::Relaxed);
     }
 }
 
-impl Medium for Matrix {
-    fn set(&self, directions: &[Direction], passage: Passage) -> anyhow::Result<()> {
+impl LinkControl for LinkMatrix {
+    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()> {
         for counts in directions.iter().map(|direction| &self.hits[direction]) {
             counts.iter().for_each(|count| count.store(0, Ordering::Relaxed));
         }
-        self.passages.send_modify(|passages| passages.extend(directions.iter().map(|direction| (*direction, passage))));
+        self.states.send_modify(|passages| passages.extend(directions.iter().map(|direction| (*direction, passage))));
         Ok(())
     }
 
-    fn hits(&self, direction: Direction, hit: Hit) -> anyhow::Result<u64> {
+    fn hits(&self, direction: Direction, hit: LinkEffect) -> anyhow::Result<u64> {
         Ok(self.hits[&direction][hit as usize].load(Ordering::Relaxed))
     }
 }

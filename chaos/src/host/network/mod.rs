@@ -9,7 +9,7 @@
 //!
 //! Client and admin requests bypass this network: a node that is partitioned from its peers stays
 //! reachable for its clients, and must not give them wrong responses. If each node has a namespace,
-//! the tool creates its sockets there and connects over that loopback ([`Door`]). The host's
+//! the tool creates its sockets there and connects over that loopback ([`Dialer`]). The host's
 //! network is never changed, and no address or name on it is used.
 //!
 //! An unnamed namespace disappears with its last process ([`Namespace`]). The undo journal still
@@ -36,26 +36,26 @@ use tokio::task::JoinSet;
 use crate::host::undo::{Journal, Undo, name_of};
 use crate::scenario::BackEnd;
 
-pub use dialer::Door;
-pub use link_state::{Hit, Impairment, Matrix, Passage};
+pub use dialer::Dialer;
+pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
 pub use namespace::Namespace;
 
 /// Node ids of the sender and the receiver.
 pub type Direction = (u16, u16);
 
 /// Link control, as implemented by a back end.
-trait Medium: Send + Sync {
-    fn set(&self, directions: &[Direction], passage: Passage) -> anyhow::Result<()>;
+trait LinkControl: Send + Sync {
+    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()>;
 
     /// Returns how often `hit` occurred since the direction was last set.
-    fn hits(&self, direction: Direction, hit: Hit) -> anyhow::Result<u64>;
+    fn hits(&self, direction: Direction, hit: LinkEffect) -> anyhow::Result<u64>;
 }
 
 pub struct Network {
     directions: Vec<Direction>,
-    medium: Box<dyn Medium>,
+    medium: Box<dyn LinkControl>,
     /// The last state set for each direction. A direction that was never set is free.
-    passages: Mutex<BTreeMap<Direction, Passage>>,
+    passages: Mutex<BTreeMap<Direction, LinkState>>,
     /// The address that one node dials to reach another, if it is not the other's own.
     dials: BTreeMap<Direction, SocketAddr>,
     /// Namespace of each node; empty if the nodes use the host's network.
@@ -63,7 +63,7 @@ pub struct Network {
     /// The undo record for the namespaces.
     undo: Option<(PathBuf, Journal, Undo)>,
     /// Tasks that forward traffic between nodes, if the tool does so. They stop on drop.
-    _carriers: JoinSet<()>,
+    _forwarders: JoinSet<()>,
 }
 
 impl Network {
@@ -73,11 +73,11 @@ impl Network {
     /// There is no free port.
     pub async fn proxies(peers: &BTreeMap<u16, SocketAddr>) -> anyhow::Result<Self> {
         let directions = directions(peers.keys().copied());
-        let matrix = Matrix::new(&directions);
+        let matrix = LinkMatrix::new(&directions);
         let (dials, carriers) = proxies::start(peers, &matrix, &directions).await?;
         let namespaces = BTreeMap::new();
         let (medium, passages) = (Box::new(matrix), Mutex::default());
-        Ok(Self { directions, medium, passages, dials, namespaces, undo: None, _carriers: carriers })
+        Ok(Self { directions, medium, passages, dials, namespaces, undo: None, _forwarders: carriers })
     }
 
     /// Creates a namespace for each node, with the tool as the switch between them. `seed`
@@ -86,7 +86,7 @@ impl Network {
     /// # Errors
     /// The process is not root, or `ip` or TUN is missing.
     pub fn switch(nodes: &[u16], seed: u64, run: &Path, journal: Journal) -> anyhow::Result<Self> {
-        let (link, undo) = will_make(run, &journal)?;
+        let (link, undo) = record_namespaces(run, &journal)?;
         let (mut namespaces, mut ends) = (BTreeMap::new(), BTreeMap::new());
         for &node in nodes {
             let namespace = Namespace::make()?;
@@ -96,10 +96,10 @@ impl Network {
             ends.insert(node, end);
         }
         let directions = directions(nodes.iter().copied());
-        let matrix = Matrix::new(&directions);
+        let matrix = LinkMatrix::new(&directions);
         let carriers = switch::start(ends, seed, &matrix)?;
         let (medium, dials, undo) = (Box::new(matrix), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
-        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _carriers: carriers })
+        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _forwarders: carriers })
     }
 
     /// Creates a namespace for each node, all on one bridge and filtered by the kernel.
@@ -107,7 +107,7 @@ impl Network {
     /// # Errors
     /// The process is not root, `ip` or `nft` is missing, or the kernel has no bridge support.
     pub fn nftables(nodes: &[u16], run: &Path, journal: Journal) -> anyhow::Result<Self> {
-        let (link, undo) = will_make(run, &journal)?;
+        let (link, undo) = record_namespaces(run, &journal)?;
         let hub = nftables::make_hub()?;
         let mut namespaces = BTreeMap::new();
         for &node in nodes {
@@ -119,7 +119,7 @@ impl Network {
         let medium = Box::new(nftables::Rules::new(hub, namespaces.clone()));
         let (directions, dials, undo) =
             (directions(nodes.iter().copied()), BTreeMap::new(), Some((run.to_owned(), journal, undo)));
-        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _carriers: JoinSet::new() })
+        Ok(Self { directions, medium, passages: Mutex::default(), dials, namespaces, undo, _forwarders: JoinSet::new() })
     }
 
     /// Returns the address that the sender dials, if it is not the receiver's own.
@@ -136,7 +136,7 @@ impl Network {
 
     /// # Errors
     /// The system refuses.
-    pub fn set(&self, directions: impl IntoIterator<Item = Direction>, passage: Passage) -> anyhow::Result<()> {
+    pub fn set(&self, directions: impl IntoIterator<Item = Direction>, passage: LinkState) -> anyhow::Result<()> {
         let directions: Vec<Direction> = directions.into_iter().collect();
         self.medium.set(&directions, passage)?;
         let mut passages = self.passages.lock();
@@ -146,7 +146,7 @@ impl Network {
 
     /// Returns the current state of every direction.
     #[must_use]
-    pub fn passages(&self) -> BTreeMap<Direction, Passage> {
+    pub fn passages(&self) -> BTreeMap<Direction, LinkState> {
         let set = self.passages.lock();
         self.directions.iter().map(|direction| (*direction, set.get(direction).copied().unwrap_or_default())).collect()
     }
@@ -156,14 +156,14 @@ impl Network {
     /// # Errors
     /// The system refuses.
     pub fn heal(&self) -> anyhow::Result<()> {
-        self.set(self.directions.iter().copied(), Passage::Free)
+        self.set(self.directions.iter().copied(), LinkState::Free)
     }
 
     /// Returns whether `hit` has occurred on this direction since the last [`Self::set`].
     ///
     /// # Errors
     /// The counters cannot be read.
-    pub fn has_hit(&self, direction: Direction, hit: Hit) -> anyhow::Result<bool> {
+    pub fn has_hit(&self, direction: Direction, hit: LinkEffect) -> anyhow::Result<bool> {
         Ok(self.medium.hits(direction, hit)? > 0)
     }
 
@@ -174,7 +174,7 @@ impl Network {
     /// A process is still in one.
     pub fn release(&self) -> anyhow::Result<()> {
         let Some((run, journal, undo)) = &self.undo else { return Ok(()) };
-        undo.carry_out(run)?;
+        undo.execute(run)?;
         journal.done(undo).context("writing the undo journal")
     }
 }
@@ -201,7 +201,7 @@ fn directions(nodes: impl Iterator<Item = u16> + Clone) -> Vec<Direction> {
 }
 
 /// Records the namespaces in the undo journal. `run` is the run's folder.
-fn will_make(run: &Path, journal: &Journal) -> anyhow::Result<(String, Undo)> {
+fn record_namespaces(run: &Path, journal: &Journal) -> anyhow::Result<(String, Undo)> {
     let link = name_of(&run.canonicalize().with_context(|| format!("finding {}", run.display()))?);
     let undo = Undo::Namespaces { link: link.clone() };
     journal.will(&undo).context("writing the undo journal")?;

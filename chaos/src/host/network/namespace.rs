@@ -27,7 +27,7 @@ impl Namespace {
     /// # Errors
     /// The process is not root, or the kernel has no network namespaces.
     pub(super) fn make() -> anyhow::Result<Self> {
-        let made = on_a_thread_of_its_own(|| {
+        let made = on_new_thread(|| {
             unshare(CloneFlags::CLONE_NEWNET)?;
             File::open("/proc/thread-self/ns/net")
         });
@@ -39,7 +39,7 @@ impl Namespace {
     /// # Errors
     /// It cannot be entered.
     pub fn within<T: Send>(&self, work: impl FnOnce() -> T + Send) -> io::Result<T> {
-        on_a_thread_of_its_own(|| {
+        on_new_thread(|| {
             setns(&*self.0, CloneFlags::CLONE_NEWNET)?;
             Ok(work())
         })?
@@ -71,7 +71,7 @@ impl Namespace {
     }
 }
 
-fn on_a_thread_of_its_own<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
+fn on_new_thread<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     thread::scope(|scope| {
         let thread = thread::Builder::new().name("namespace".into()).spawn_scoped(scope, work)?;
         Ok(thread.join().expect("the namespace thread panicked"))

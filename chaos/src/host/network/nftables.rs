@@ -11,8 +11,8 @@ use std::fmt::Write;
 use anyhow::{Context, bail};
 use serde_json::Value;
 
-use super::link_state::{Hit, Passage};
-use super::{Direction, Medium, Namespace, address};
+use super::link_state::{LinkEffect, LinkState};
+use super::{Direction, LinkControl, Namespace, address};
 
 const BRIDGE: &str = "bridge";
 
@@ -44,9 +44,9 @@ impl Rules {
     }
 }
 
-impl Medium for Rules {
+impl LinkControl for Rules {
     /// Applies all changes for one receiver atomically.
-    fn set(&self, directions: &[Direction], passage: Passage) -> anyhow::Result<()> {
+    fn set(&self, directions: &[Direction], passage: LinkState) -> anyhow::Result<()> {
         for (to, namespace) in &self.namespaces {
             let senders = directions.iter().filter(|(_, receiver)| receiver == to).map(|(from, _)| *from);
             let mut script = String::new();
@@ -55,9 +55,9 @@ impl Medium for Rules {
                 let table = table(from);
                 writeln!(script, "table inet {table}\ndelete table inet {table}")?;
                 match passage {
-                    Passage::Free => {}
-                    Passage::Cut => script.push_str(&cut(from)),
-                    Passage::Reset | Passage::Impaired(_) => bail!("the nftables back end can only cut links"),
+                    LinkState::Free => {}
+                    LinkState::Cut => script.push_str(&cut(from)),
+                    LinkState::Reset | LinkState::Impaired(_) => bail!("the nftables back end can only cut links"),
                 }
             }
             if !script.is_empty() {
@@ -67,8 +67,8 @@ impl Medium for Rules {
         Ok(())
     }
 
-    fn hits(&self, (from, to): Direction, hit: Hit) -> anyhow::Result<u64> {
-        if hit != Hit::Cut {
+    fn hits(&self, (from, to): Direction, hit: LinkEffect) -> anyhow::Result<u64> {
+        if hit != LinkEffect::Cut {
             return Ok(0);
         }
         let listed = self.namespaces[&to].command("nft", &["-j", "list", "ruleset"], "")?;

@@ -9,13 +9,13 @@ use anyhow::{Context, ensure};
 use tokio::net::UdpSocket;
 use tokio::time::{sleep, timeout};
 
-use super::{Hit, Network, Passage, address};
+use super::{LinkEffect, LinkState, Network, address};
 use crate::host::undo::Journal;
 use crate::limits;
 use crate::scenario::BackEnd;
 
 /// Interval between checks of whether the packet was dropped.
-const LOOK_PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Port of the discard service, so that any real listener ignores the traffic.
 const PORT: u16 = 9;
 
@@ -55,11 +55,11 @@ async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
         arrived.context("a packet on a free link did not arrive")?? == sent,
         "the received packet differs from the one sent"
     );
-    network.set([(1, 2)], Passage::Cut)?;
+    network.set([(1, 2)], LinkState::Cut)?;
     from.send_to(b"is lost", there).await.context("sending a packet")?;
     let is_cut = async {
-        while !network.has_hit((1, 2), Hit::Cut)? {
-            sleep(LOOK_PAUSE).await;
+        while !network.has_hit((1, 2), LinkEffect::Cut)? {
+            sleep(POLL_INTERVAL).await;
         }
         anyhow::Ok(())
     };

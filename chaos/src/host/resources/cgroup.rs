@@ -26,7 +26,7 @@ const MEMORY: &str = "memory";
 
 /// Parent directories for new groups. In version 2 both are the same.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Places {
+pub(super) struct Parents {
     pub(super) version: Version,
     pub(super) cpu: PathBuf,
     pub(super) memory: PathBuf,
@@ -45,13 +45,13 @@ struct Tree {
 
 /// # Errors
 /// Neither the tool's own group nor an ancestor offers both controllers to its children.
-pub(super) fn places() -> anyhow::Result<Places> {
+pub(super) fn parents() -> anyhow::Result<Parents> {
     let own = fs::read_to_string("/proc/self/cgroup").context("reading /proc/self/cgroup")?;
     find(&trees()?, &own, |group| fs::read_to_string(group.join("cgroup.subtree_control")).unwrap_or_default())
 }
 
 /// `passed_on` returns the controllers that a version 2 group enables for its children.
-fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyhow::Result<Places> {
+fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyhow::Result<Parents> {
     let one = |controller: &str| {
         let tree = trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;
         Some(own_group(tree, own_path(own, |names| names.split(',').any(|name| name == controller))?))
@@ -59,7 +59,7 @@ fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyho
     if let Some(cpu) = one(CPU)
         && let Some(memory) = one(MEMORY)
     {
-        return Ok(Places { version: Version::One, cpu, memory });
+        return Ok(Parents { version: Version::One, cpu, memory });
     }
     let two = trees.iter().find(|tree| tree.version == Version::Two);
     let Some((tree, path)) = two.zip(own_path(own, str::is_empty)) else {
@@ -74,7 +74,7 @@ fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyho
     let place = place.with_context(|| {
         format!("no control group from {} upwards enables both cpu and memory for its children", own.display())
     })?;
-    Ok(Places { version: Version::Two, cpu: place.to_owned(), memory: place.to_owned() })
+    Ok(Parents { version: Version::Two, cpu: place.to_owned(), memory: place.to_owned() })
 }
 
 /// Parses `/proc/self/cgroup`. Each line has a number, controller names (none in version 2) and a
@@ -122,7 +122,7 @@ mod tests {
         let own = "9:name=systemd:/\n4:memory:/docker/7/job\n2:cpu,cpuacct:/jobs/1\n0::/user\n";
         let places = find(&trees, own, |_| "cpu memory".into()).unwrap();
         let (cpu, memory) = ("/sys/fs/cgroup/cpu,cpuacct/jobs/1".into(), "/sys/fs/cgroup/memory/job".into());
-        assert_eq!(places, Places { version: Version::One, cpu, memory });
+        assert_eq!(places, Parents { version: Version::One, cpu, memory });
     }
 
     #[test]
@@ -137,7 +137,7 @@ mod tests {
         };
         let places = find(&trees, own, passed_on).unwrap();
         let place = PathBuf::from("/sys/fs/cgroup/user.slice");
-        assert_eq!(places, Places { version: Version::Two, cpu: place.clone(), memory: place });
+        assert_eq!(places, Parents { version: Version::Two, cpu: place.clone(), memory: place });
         let error = find(&trees, own, |_| "pids\n".into()).unwrap_err();
         assert!(error.to_string().contains("no control group from /sys/fs/cgroup/user.slice"), "{error}");
         assert!(find(&[], own, |_| String::new()).is_err());

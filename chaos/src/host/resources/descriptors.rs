@@ -9,12 +9,12 @@ use anyhow::Context;
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 /// Lets the process open only `spare` more descriptors; open ones are unaffected. Returns the new
-/// limit, for [`are_gone`]. The limit bounds descriptor numbers, and the kernel always assigns the
+/// limit, for [`are_exhausted`]. The limit bounds descriptor numbers, and the kernel always assigns the
 /// lowest free one.
 ///
 /// # Errors
 /// The process does not exist, or belongs to another user.
-pub fn leave(pid: u32, spare: u32) -> anyhow::Result<u64> {
+pub fn limit_to_spare(pid: u32, spare: u32) -> anyhow::Result<u64> {
     let taken = numbers(pid)?;
     let mut free = (0..).filter(|number| !taken.contains(number));
     let limit = free.nth(spare as usize).context("no descriptor number is free")?;
@@ -26,7 +26,7 @@ pub fn leave(pid: u32, spare: u32) -> anyhow::Result<u64> {
 ///
 /// # Errors
 /// The process does not exist, or belongs to another user.
-pub fn are_gone(pid: u32, limit: u64) -> anyhow::Result<bool> {
+pub fn are_exhausted(pid: u32, limit: u64) -> anyhow::Result<bool> {
     let taken = numbers(pid)?;
     Ok((0..limit).all(|number| taken.contains(&number)))
 }
@@ -63,7 +63,7 @@ mod tests {
 
     /// Starts a process and waits for its first output, after which its loader opens and closes no
     /// more files.
-    fn sleeps() -> Child {
+    fn idle_process() -> Child {
         let mut child = Command::new("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         child.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
         child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
@@ -72,18 +72,18 @@ mod tests {
 
     #[test]
     fn limit_keeps_open_descriptors_and_allows_spare_ones() {
-        let mut child = sleeps();
+        let mut child = idle_process();
         let pid = child.id();
         let taken = numbers(pid).unwrap();
-        let limit = leave(pid, 2).unwrap();
+        let limit = limit_to_spare(pid, 2).unwrap();
         assert_eq!((0..limit).filter(|number| !taken.contains(number)).count(), 2);
-        assert!(!are_gone(pid, limit).unwrap() && are_gone(pid, leave(pid, 0).unwrap()).unwrap());
+        assert!(!are_exhausted(pid, limit).unwrap() && are_exhausted(pid, limit_to_spare(pid, 0).unwrap()).unwrap());
         lift(pid).unwrap();
         let told = fs::read_to_string(format!("/proc/{pid}/limits")).unwrap();
         let soft = told.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok());
         assert_eq!(soft, own().current);
         child.kill().unwrap();
         child.wait().unwrap();
-        assert!(leave(pid, 2).is_err() && lift(pid).is_err(), "it is gone");
+        assert!(limit_to_spare(pid, 2).is_err() && lift(pid).is_err(), "it is gone");
     }
 }

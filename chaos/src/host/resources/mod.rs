@@ -28,10 +28,10 @@ pub use crate::host::undo::cgroup::{groups_of, is_in_a_group_of, remove_of};
 const PERIOD_US: u64 = 100_000;
 /// Quota per period of a node with a permanent CPU share, in microseconds. It is short so that the
 /// node looks like a slow machine, not one that pauses. The kernel's minimum is 1,000.
-const SLOW_RUNS_US: u64 = 2_000;
+const SLOW_QUOTA_US: u64 = 2_000;
 
 /// The control group of one node.
-pub struct Group {
+pub struct ControlGroup {
     version: Version,
     cpu: PathBuf,
     memory: PathBuf,
@@ -40,14 +40,14 @@ pub struct Group {
     journal: Journal,
 }
 
-impl Group {
+impl ControlGroup {
     /// Creates an empty group, limited only by `cpu_share`. `run` is the run's folder, as the
     /// leftovers scan resolves it.
     ///
     /// # Errors
     /// The process is not root, or the CPU and memory controllers are unavailable.
     pub fn make(run: &Path, node: u16, cpu_share: Option<Share>, journal: Journal) -> anyhow::Result<Self> {
-        let places = cgroup::places()?;
+        let places = cgroup::parents()?;
         let name = format!("{}-{node}", name_of(run));
         let (cpu, memory) = (places.cpu.join(&name), places.memory.join(&name));
         let group = Self { version: places.version, cpu, memory, cpu_share, journal };
@@ -79,7 +79,7 @@ impl Group {
     pub fn limit_cpu(&self, share_of_a_core: Option<Share>) -> anyhow::Result<()> {
         let (quota_us, period_us) = match (share_of_a_core, self.cpu_share) {
             (Some(limit), _) => (Some(PERIOD_US * u64::from(limit.ppm()) / u64::from(Share::WHOLE)), PERIOD_US),
-            (None, Some(slow)) => (Some(SLOW_RUNS_US), SLOW_RUNS_US * u64::from(Share::WHOLE) / u64::from(slow.ppm())),
+            (None, Some(slow)) => (Some(SLOW_QUOTA_US), SLOW_QUOTA_US * u64::from(Share::WHOLE) / u64::from(slow.ppm())),
             (None, None) => (None, PERIOD_US),
         };
         match (self.version, quota_us) {
@@ -116,12 +116,12 @@ impl Group {
             return write(&at, if self.version == Version::One { "-1" } else { "max" });
         };
         match fs::write(&at, bytes.to_string()) {
-            Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => self.leave_what_is_in_use(&at),
+            Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => self.limit_to_current_usage(&at),
             written => written.with_context(|| format!("writing {bytes} to {}", at.display())),
         }
     }
 
-    fn leave_what_is_in_use(&self, at: &Path) -> anyhow::Result<()> {
+    fn limit_to_current_usage(&self, at: &Path) -> anyhow::Result<()> {
         const TRIES_MAX: u32 = 100;
         for _ in 0..TRIES_MAX {
             // Usage may grow before the write. It falls to zero if the process exits.
@@ -203,14 +203,23 @@ mod tests {
     use super::*;
 
     /// A group backed by ordinary files instead of the kernel.
-    fn group(version: Version, files: &[(&str, &str)]) -> (tempfile::TempDir, Group) {
+    fn group(version: Version, files: &[(&str, &str)]) -> (tempfile::TempDir, ControlGroup) {
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in files {
             fs::write(folder.path().join(name), text).unwrap();
         }
         let run = tempfile::tempdir().unwrap();
         let at = folder.path().to_owned();
-        (folder, Group { version, cpu: at.clone(), memory: at, cpu_share: None, journal: Journal::create(run.path()).unwrap() })
+        (
+            folder,
+            ControlGroup {
+                version,
+                cpu: at.clone(),
+                memory: at,
+                cpu_share: None,
+                journal: Journal::create(run.path()).unwrap(),
+            },
+        )
     }
 
     #[test]

@@ -18,10 +18,10 @@ use super::Undo;
 use crate::limits;
 
 /// Interval between checks of whether the command has exited.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-pub struct Recall {
+pub struct UndoCommand {
     /// Description for messages, such as "the pause of node 2".
     pub what: String,
     pub command: Vec<String>,
@@ -29,12 +29,12 @@ pub struct Recall {
 
 /// Command lines that the caller of `heal` has authorised through a cluster file.
 #[derive(Debug, Clone, Default)]
-pub struct Confirmed(BTreeSet<Vec<String>>);
+pub struct ConfirmedCommands(BTreeSet<Vec<String>>);
 
-impl Confirmed {
+impl ConfirmedCommands {
     /// Returns why `undo` is not authorised, or `None` if it is.
-    pub(super) fn why_not(&self, undo: &Undo) -> Option<String> {
-        let Undo::Recall(Recall { what, command }) = undo else { return None };
+    pub(super) fn refusal(&self, undo: &Undo) -> Option<String> {
+        let Undo::Recall(UndoCommand { what, command }) = undo else { return None };
         let line = command.join(" ");
         (!self.0.contains(command)).then(|| {
             format!("{what}: `{line}` is run only if `heal --cluster FILE` names the unchanged cluster file that it came from")
@@ -42,16 +42,16 @@ impl Confirmed {
     }
 }
 
-impl FromIterator<Vec<String>> for Confirmed {
+impl FromIterator<Vec<String>> for ConfirmedCommands {
     fn from_iter<I: IntoIterator<Item = Vec<String>>>(lines: I) -> Self {
         Self(lines.into_iter().collect())
     }
 }
 
-impl Recall {
+impl UndoCommand {
     /// # Errors
     /// It fails.
-    pub(super) fn carry_out(&self) -> anyhow::Result<()> {
+    pub(super) fn run(&self) -> anyhow::Result<()> {
         let line = self.command.join(" ");
         let [program, arguments @ ..] = &self.command[..] else { bail!("the command is empty") };
         let mut command = Command::new(program);
@@ -69,7 +69,7 @@ impl Recall {
                 child.wait()?;
                 bail!("the command `{line}` did not finish within {} s", limits::COMMAND_DEADLINE.as_secs());
             }
-            sleep(LOOK_PAUSE);
+            sleep(POLL_INTERVAL);
         }
     }
 }
@@ -86,16 +86,16 @@ mod tests {
         let journal = Journal::create(root).unwrap();
         let recall = |name: &str| {
             let command = ["sh", "-c", &format!("echo >> {}", root.join(name).display())].map(str::to_owned).to_vec();
-            Recall { what: format!("the pause of node {name}"), command }
+            UndoCommand { what: format!("the pause of node {name}"), command }
         };
         let (known, strange) = (recall("1"), recall("2"));
         journal.will(&Undo::Recall(known.clone())).unwrap();
         journal.will(&Undo::Recall(strange.clone())).unwrap();
-        let confirmed = Confirmed::from_iter([known.command.clone()]);
+        let confirmed = ConfirmedCommands::from_iter([known.command.clone()]);
         let healed = heal(root, Duration::ZERO, &confirmed).unwrap();
         assert_eq!(healed.undone, ["the pause of node 1"]);
         assert!(healed.left.len() == 1 && healed.left[0].contains("only if `heal --cluster FILE` names"), "{healed:?}");
-        let confirmed = Confirmed::from_iter([known.command, strange.command]);
+        let confirmed = ConfirmedCommands::from_iter([known.command, strange.command]);
         let healed = heal(root, Duration::ZERO, &confirmed).unwrap();
         assert_eq!((healed.undone, healed.left), (vec!["the pause of node 2".to_owned()], Vec::new()));
         let times = |name: &str| std::fs::read_to_string(root.join(name)).unwrap().lines().count();

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::Undo;
-use super::process::{Identity, is_at_work as works};
+use super::process::{ProcessIdentity, is_running as works};
 
 const FILE: &str = "undo.jsonl";
 
@@ -19,7 +19,7 @@ const FILE: &str = "undo.jsonl";
 #[serde(rename_all = "kebab-case")]
 enum Line {
     /// First line: the tool process that owns the run.
-    Tool(Identity),
+    Tool(ProcessIdentity),
     Will(Undo),
     Done(Undo),
 }
@@ -31,7 +31,7 @@ pub struct Journal(Arc<Mutex<Written>>);
 struct Written {
     file: File,
     /// Length of the complete lines on disk, in bytes.
-    whole: u64,
+    complete_bytes: u64,
 }
 
 impl Journal {
@@ -39,8 +39,8 @@ impl Journal {
     /// It cannot be made, or is there already.
     pub fn create(folder: &Path) -> io::Result<Self> {
         let file = File::options().append(true).create_new(true).open(folder.join(FILE))?;
-        let journal = Self(Arc::new(Mutex::new(Written { file, whole: 0 })));
-        journal.write(&Line::Tool(Identity::of(std::process::id())?))?;
+        let journal = Self(Arc::new(Mutex::new(Written { file, complete_bytes: 0 })));
+        journal.write(&Line::Tool(ProcessIdentity::of(std::process::id())?))?;
         Ok(journal)
     }
 
@@ -63,16 +63,16 @@ impl Journal {
     /// Opens an existing journal for appending after its last complete line.
     fn open(folder: &Path) -> io::Result<Self> {
         let path = folder.join(FILE);
-        let whole = whole(&std::fs::read(&path)?).len() as u64;
+        let whole = complete_lines(&std::fs::read(&path)?).len() as u64;
         let file = File::options().append(true).open(path)?;
-        Ok(Self(Arc::new(Mutex::new(Written { file, whole }))))
+        Ok(Self(Arc::new(Mutex::new(Written { file, complete_bytes: whole }))))
     }
 
     fn write(&self, line: &Line) -> io::Result<()> {
         let mut text = serde_json::to_string(line)?;
         text.push('\n');
         let mut guard = self.0.lock();
-        let Written { file, whole } = &mut *guard;
+        let Written { file, complete_bytes: whole } = &mut *guard;
         // Remove any partial line left by a failed write (a full disk), which would corrupt this
         // one.
         file.set_len(*whole)?;
@@ -99,7 +99,7 @@ fn lines(folder: &Path) -> anyhow::Result<Lines> {
         Err(error) => return Err(error).with_context(|| format!("reading {}", path.display())),
     };
     let mut lines = Lines::default();
-    for line in whole(&bytes).split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+    for line in complete_lines(&bytes).split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
         match serde_json::from_slice(line) {
             Ok(line) => lines.read.push(line),
             Err(error) => {
@@ -111,12 +111,12 @@ fn lines(folder: &Path) -> anyhow::Result<Lines> {
 }
 
 /// Drops a trailing partial line: the tool had not started the change that it describes.
-fn whole(bytes: &[u8]) -> &[u8] {
+fn complete_lines(bytes: &[u8]) -> &[u8] {
     bytes.iter().rposition(|byte| *byte == b'\n').map_or(&[], |end| &bytes[..=end])
 }
 
 /// Records a completed undo on behalf of a tool process that has exited.
-pub(super) fn note_done(folder: &Path, undo: &Undo) -> anyhow::Result<()> {
+pub(super) fn record_done(folder: &Path, undo: &Undo) -> anyhow::Result<()> {
     Journal::open(folder).and_then(|journal| journal.done(undo)).context("writing the undo journal")
 }
 
@@ -130,7 +130,7 @@ pub fn has_journal(folder: &Path) -> bool {
 ///
 /// # Errors
 /// The journal cannot be read.
-pub fn left(folder: &Path) -> anyhow::Result<BTreeSet<Undo>> {
+pub fn pending(folder: &Path) -> anyhow::Result<BTreeSet<Undo>> {
     let mut left = BTreeSet::new();
     for line in lines(folder)?.read {
         match line {
@@ -154,7 +154,7 @@ pub fn unreadable(folder: &Path) -> anyhow::Result<Vec<String>> {
 ///
 /// # Errors
 /// The journal cannot be read, or its readable lines do not name the owner.
-pub fn is_at_work(folder: &Path) -> anyhow::Result<bool> {
+pub fn is_run_active(folder: &Path) -> anyhow::Result<bool> {
     let lines = lines(folder)?;
     let mut tools = lines.read.iter().filter_map(|line| if let Line::Tool(tool) = line { Some(tool) } else { None }).peekable();
     if tools.peek().is_none() && !lines.unreadable.is_empty() {
@@ -174,8 +174,8 @@ mod tests {
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
         File::options().append(true).open(folder.path().join(FILE)).unwrap().write_all(b"{\"will\":{\"thaw\":").unwrap();
-        assert_eq!(left(folder.path()).unwrap(), BTreeSet::from([undo]));
-        assert!(is_at_work(folder.path()).unwrap(), "this process made it");
+        assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));
+        assert!(is_run_active(folder.path()).unwrap(), "this process made it");
     }
 
     #[test]
@@ -190,11 +190,11 @@ mod tests {
         std::fs::write(&path, bytes).unwrap();
         let more = serde_json::to_string(&Line::Will(undo("/mnt/two"))).unwrap();
         File::options().append(true).open(&path).unwrap().write_all(format!("{more}\n").as_bytes()).unwrap();
-        assert_eq!(left(folder.path()).unwrap(), BTreeSet::from([undo("/mnt/one"), undo("/mnt/two")]));
+        assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo("/mnt/one"), undo("/mnt/two")]));
         assert_eq!(unreadable(folder.path()).unwrap().len(), 1);
-        assert!(is_at_work(folder.path()).unwrap());
+        assert!(is_run_active(folder.path()).unwrap());
         std::fs::write(&path, format!("damaged\n{more}\n")).unwrap();
-        assert!(is_at_work(folder.path()).is_err(), "the owner is unknown");
+        assert!(is_run_active(folder.path()).is_err(), "the owner is unknown");
     }
 
     /// Half a line, as a full disk leaves it.
@@ -205,13 +205,13 @@ mod tests {
         File::options().append(true).open(folder.path().join(FILE)).unwrap().write_all(b"{\"will\":{\"thaw\":").unwrap();
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
-        assert_eq!(left(folder.path()).unwrap(), BTreeSet::from([undo]));
+        assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));
         assert_eq!(unreadable(folder.path()).unwrap(), Vec::<String>::new());
     }
 
     #[test]
     fn folder_without_journal_has_nothing_to_undo() {
         let folder = tempfile::tempdir().unwrap();
-        assert!(left(folder.path()).unwrap().is_empty() && !is_at_work(folder.path()).unwrap());
+        assert!(pending(folder.path()).unwrap().is_empty() && !is_run_active(folder.path()).unwrap());
     }
 }

@@ -25,15 +25,15 @@ use serde::{Deserialize, Serialize};
 use crate::host::ioctl;
 use crate::limits;
 
-pub use commands::{Confirmed, Recall};
-pub use journal::{Journal, has_journal, is_at_work, left, unreadable};
-pub use process::{Identity, lives};
+pub use commands::{ConfirmedCommands, UndoCommand};
+pub use journal::{Journal, has_journal, is_run_active, pending, unreadable};
+pub use process::{ProcessIdentity, is_alive};
 pub(crate) use scan::mount_table;
 pub use scan::{is_mounted, scan};
-pub(crate) use wiped_disk::empty;
+pub(crate) use wiped_disk::wipe;
 
 /// Interval between attempts.
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// One undo step. The variants are in execution order, because:
 ///
@@ -48,7 +48,7 @@ pub enum Undo {
     Thaw {
         at: PathBuf,
     },
-    Kill(Identity),
+    Kill(ProcessIdentity),
     /// Removes the remains of a wiped disk. A wipe cannot be reverted, so an interrupted one is
     /// completed.
     Discard {
@@ -66,17 +66,17 @@ pub enum Undo {
         at: PathBuf,
     },
     /// Runs an undo command for an external node.
-    Recall(Recall),
+    Recall(UndoCommand),
 }
 
 impl Undo {
     /// Executes the step, and returns whether there was anything to undo. It touches only what
     /// belongs to the run in `folder`, because the journal is untrusted and `heal` may run as root.
-    /// A command must already be [`Confirmed`].
+    /// A command must already be [`ConfirmedCommands`].
     ///
     /// # Errors
     /// The change is still in place.
-    pub(crate) fn carry_out(&self, folder: &Path) -> anyhow::Result<bool> {
+    pub(crate) fn execute(&self, folder: &Path) -> anyhow::Result<bool> {
         match self {
             Self::Kill(process) => process::kill(process, folder, limits::KILL_DEADLINE),
             Self::Discard { at } => wiped_disk::discard(folder, at),
@@ -87,10 +87,10 @@ impl Undo {
             Self::Namespaces { link } => namespace::wait_empty(link, limits::KILL_DEADLINE).map(|()| false),
             Self::Group { at } => cgroup::remove_of(folder, at),
             Self::Recall(recall) => {
-                recall.carry_out()?;
+                recall.run()?;
                 // Unlike the other steps, a command cannot tell whether it is still needed, so
                 // record it to run it only once.
-                journal::note_done(folder, self)?;
+                journal::record_done(folder, self)?;
                 Ok(true)
             }
         }
@@ -130,24 +130,24 @@ pub struct Healed {
 ///
 /// Busy resources are retried, and only `confirmed` commands are run. If the tool was killed
 /// mid-run, the heal finishes only after nothing new has appeared for `quiet`. Pass
-/// [`limits::ORPHANS_SHOWN`], unless the tool itself is the caller.
+/// [`limits::ORPHAN_WAIT`], unless the tool itself is the caller.
 ///
 /// # Errors
 /// The journal exists but cannot be read, or the machine cannot be scanned.
-pub fn heal(folder: &Path, quiet: Duration, confirmed: &Confirmed) -> anyhow::Result<Healed> {
+pub fn heal(folder: &Path, quiet: Duration, confirmed: &ConfirmedCommands) -> anyhow::Result<Healed> {
     let folder = match folder.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Healed::default()),
         found => found?,
     };
     // A run that undid all its changes has no process left that could make new ones.
-    let before = left(&folder)?;
+    let before = pending(&folder)?;
     let quiet = if before.is_empty() { Duration::ZERO } else { quiet };
     let has_recalls = before.iter().any(|undo| matches!(undo, Undo::Recall(_)));
     if has_recalls {
         // Let a command that outlived the tool finish, or its undo command could run before it.
         sleep(quiet);
     }
-    let pause = if has_recalls { limits::RECALL_PAUSE } else { LOOK_PAUSE };
+    let pause = if has_recalls { limits::UNDO_COMMAND_RETRY_INTERVAL } else { RETRY_INTERVAL };
     let end = Instant::now() + limits::HEAL_DEADLINE;
     let mut healed = heal_once(&folder, confirmed)?;
     let mut last_seen = Instant::now();
@@ -160,19 +160,19 @@ pub fn heal(folder: &Path, quiet: Duration, confirmed: &Confirmed) -> anyhow::Re
         healed.undone.extend(again.undone);
         healed.left = again.left;
     }
-    healed.left.extend(left(&folder)?.iter().filter_map(|undo| confirmed.why_not(undo)));
+    healed.left.extend(pending(&folder)?.iter().filter_map(|undo| confirmed.refusal(undo)));
     healed.left.extend(unreadable(&folder)?);
     Ok(healed)
 }
 
-fn heal_once(folder: &Path, confirmed: &Confirmed) -> anyhow::Result<Healed> {
+fn heal_once(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Healed> {
     let mut healed = Healed::default();
-    let mut undos = left(folder)?;
+    let mut undos = pending(folder)?;
     // Include processes that the tool was killed too early to record.
-    undos.extend(scan::processes_of(folder)?.into_iter().filter_map(|pid| Identity::of(pid).ok()).map(Undo::Kill));
+    undos.extend(scan::processes_of(folder)?.into_iter().filter_map(|pid| ProcessIdentity::of(pid).ok()).map(Undo::Kill));
     // Unconfirmed commands are reported at the end.
-    for undo in undos.into_iter().filter(|undo| confirmed.why_not(undo).is_none()) {
-        match undo.carry_out(folder) {
+    for undo in undos.into_iter().filter(|undo| confirmed.refusal(undo).is_none()) {
+        match undo.execute(folder) {
             Ok(true) => healed.undone.push(undo.to_string()),
             Ok(false) => {}
             Err(error) => healed.left.push(format!("{undo}: {error:#}")),
@@ -206,12 +206,12 @@ mod tests {
         let journal = Journal::create(folder.path()).unwrap();
         let sleep = || sleep_in(folder.path());
         let (mut left_behind, mut not_ours) = (sleep(), sleep());
-        let undo = |child: &Child| Undo::Kill(Identity::of(child.id()).unwrap());
+        let undo = |child: &Child| Undo::Kill(ProcessIdentity::of(child.id()).unwrap());
         journal.will(&undo(&left_behind)).unwrap();
         journal.will(&undo(&not_ours)).unwrap();
         journal.done(&undo(&not_ours)).unwrap();
         let reaper = std::thread::spawn(move || left_behind.wait().unwrap());
-        let healed = heal(folder.path(), Duration::ZERO, &Confirmed::default()).unwrap();
+        let healed = heal(folder.path(), Duration::ZERO, &ConfirmedCommands::default()).unwrap();
         assert!(!reaper.join().unwrap().success());
         assert_eq!((healed.undone.len(), healed.left.len()), (1, 0), "{healed:?}");
         assert!(not_ours.try_wait().unwrap().is_none(), "it was already undone");
@@ -224,9 +224,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let mut other = sleep_in(folder.path());
-        let before = Identity { started: Identity::of(other.id()).unwrap().started.map(|ticks| ticks - 1), pid: other.id() };
+        let before = ProcessIdentity {
+            started: ProcessIdentity::of(other.id()).unwrap().started.map(|ticks| ticks - 1),
+            pid: other.id(),
+        };
         journal.will(&Undo::Kill(before)).unwrap();
-        heal(folder.path(), Duration::ZERO, &Confirmed::default()).unwrap();
+        heal(folder.path(), Duration::ZERO, &ConfirmedCommands::default()).unwrap();
         assert!(other.try_wait().unwrap().is_none());
         other.kill().unwrap();
         other.wait().unwrap();
@@ -241,12 +244,12 @@ mod tests {
         let root = folder.path().canonicalize().unwrap();
         let (mut in_folder, mut other) = (sleep_in(&root), sleep_in(elsewhere.path()));
         let soon = Duration::from_millis(50);
-        let error = process::kill(&Identity::of(other.id()).unwrap(), &root, soon).unwrap_err();
+        let error = process::kill(&ProcessIdentity::of(other.id()).unwrap(), &root, soon).unwrap_err();
         assert!(error.to_string().contains("does not appear to belong to the run"), "{error}");
-        let unsure = Identity { started: None, ..Identity::of(in_folder.id()).unwrap() };
+        let unsure = ProcessIdentity { started: None, ..ProcessIdentity::of(in_folder.id()).unwrap() };
         assert!(process::kill(&unsure, &root, soon).is_ok_and(|was_there| !was_there), "another may have its number by now");
         for undo in [Undo::Thaw { at: "/proc".into() }, Undo::Unmount { at: "/proc".into() }] {
-            let error = undo.carry_out(&root).unwrap_err();
+            let error = undo.execute(&root).unwrap_err();
             assert!(error.to_string().contains("it is not in"), "{error}");
         }
         for child in [&mut in_folder, &mut other] {
@@ -279,7 +282,7 @@ mod tests {
         while scan::processes_of(&root).unwrap().len() < children.len() {
             std::thread::yield_now();
         }
-        let healed = heal(&root, Duration::ZERO, &Confirmed::default()).unwrap();
+        let healed = heal(&root, Duration::ZERO, &ConfirmedCommands::default()).unwrap();
         assert_eq!((healed.undone.len(), healed.left.len()), (3, 0), "{healed:?}");
         for child in &mut children {
             assert_eq!(child.wait().unwrap().signal(), Some(9));
@@ -289,7 +292,7 @@ mod tests {
     #[test]
     fn steps_sort_in_execution_order() {
         let at = PathBuf::from("/run");
-        let kill = Undo::Kill(Identity { pid: 7, started: None });
+        let kill = Undo::Kill(ProcessIdentity { pid: 7, started: None });
         let (unmount, namespaces) = (Undo::Unmount { at: at.clone() }, Undo::Namespaces { link: "drill".into() });
         let (group, discard, thaw) = (Undo::Group { at: at.clone() }, Undo::Discard { at: at.clone() }, Undo::Thaw { at });
         let mut undos = [group.clone(), namespaces.clone(), unmount.clone(), discard.clone(), kill.clone(), thaw.clone()];

@@ -11,18 +11,18 @@ use anyhow::bail;
 use super::scan::pids;
 
 /// Interval between checks of whether the namespaces are empty.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Processes that see the interface `link`.
 ///
 /// # Errors
 /// `/proc` cannot be read.
-pub(super) fn within(link: &str) -> io::Result<Vec<u32>> {
-    Ok(pids()?.filter(|pid| sees(*pid, link)).collect())
+pub(super) fn processes_with_interface(link: &str) -> io::Result<Vec<u32>> {
+    Ok(pids()?.filter(|pid| has_interface(*pid, link)).collect())
 }
 
 /// The process sees the interface `link`.
-pub(super) fn sees(pid: u32, link: &str) -> bool {
+pub(super) fn has_interface(pid: u32, link: &str) -> bool {
     // proc_pid_net(5): each interface has a line that starts with its name. The file is unreadable
     // once the process has exited.
     let is_link = |line: &str| line.trim_start().strip_prefix(link).is_some_and(|rest| rest.starts_with(':'));
@@ -37,14 +37,14 @@ pub(super) fn sees(pid: u32, link: &str) -> bool {
 pub(super) fn wait_empty(link: &str, deadline: Duration) -> anyhow::Result<()> {
     let end = Instant::now() + deadline;
     loop {
-        let within = within(link)?;
+        let within = processes_with_interface(link)?;
         if within.is_empty() {
             return Ok(());
         }
         if Instant::now() >= end {
             bail!("processes are still in them: {within:?}");
         }
-        sleep(LOOK_PAUSE);
+        sleep(POLL_INTERVAL);
     }
 }
 
@@ -55,8 +55,8 @@ mod tests {
     #[test]
     fn interface_is_matched_by_its_full_name() {
         let me = std::process::id();
-        assert_eq!(within("lo").unwrap().contains(&me), cfg!(target_os = "linux"));
-        assert!(!within("l").unwrap().contains(&me));
+        assert_eq!(processes_with_interface("lo").unwrap().contains(&me), cfg!(target_os = "linux"));
+        assert!(!processes_with_interface("l").unwrap().contains(&me));
         assert!(wait_empty("l", Duration::ZERO).is_ok());
     }
 }

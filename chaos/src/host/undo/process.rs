@@ -16,17 +16,17 @@ use super::scan;
 use crate::limits;
 
 /// Interval between checks of whether the process has exited.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-pub struct Identity {
+pub struct ProcessIdentity {
     pub pid: u32,
     /// Start time in ticks since boot (proc(5), field 22 of `stat`); `None` if the system does not
     /// report it.
     pub started: Option<u64>,
 }
 
-impl Identity {
+impl ProcessIdentity {
     /// # Errors
     /// There is no such process.
     pub fn of(pid: u32) -> io::Result<Self> {
@@ -46,7 +46,7 @@ fn started(pid: u32) -> io::Result<Option<u64>> {
 
 /// Returns whether the same process still exists.
 #[must_use]
-pub fn lives(process: &Identity) -> bool {
+pub fn is_alive(process: &ProcessIdentity) -> bool {
     match started(process.pid) {
         Ok(None) => pid_of(process).is_ok_and(|pid| signal(pid, None) != Err(Errno::ESRCH)),
         Ok(now) => now == process.started,
@@ -56,33 +56,33 @@ pub fn lives(process: &Identity) -> bool {
 }
 
 /// Returns whether the process exists and is not a zombie, since its parent may never reap it.
-pub(super) fn is_at_work(process: &Identity) -> bool {
-    lives(process) && !has_ended(process.pid)
+pub(super) fn is_running(process: &ProcessIdentity) -> bool {
+    is_alive(process) && !has_ended(process.pid)
 }
 
-fn pid_of(process: &Identity) -> anyhow::Result<Pid> {
+fn pid_of(process: &ProcessIdentity) -> anyhow::Result<Pid> {
     Ok(Pid::from_raw(i32::try_from(process.pid).context("the process id exceeds 31 bits")?))
 }
 
 /// Classification of a running process.
 #[derive(Debug, PartialEq, Eq)]
-enum Shown {
+enum Ownership {
     /// It belongs to the run.
     Ours,
     /// It is exiting, and has released its memory and everything that could identify it.
-    Ending,
+    Exiting,
     /// It may belong to something else.
-    Strange,
+    Foreign,
 }
 
-impl Shown {
-    fn of(process: &Identity, folder: &Path) -> Self {
-        if process.started.is_some() && scan::is_of(folder, process.pid) {
+impl Ownership {
+    fn of(process: &ProcessIdentity, folder: &Path) -> Self {
+        if process.started.is_some() && scan::belongs_to_run(folder, process.pid) {
             Self::Ours
         } else if scan::command_line(process.pid).is_empty() {
-            Self::Ending
+            Self::Exiting
         } else {
-            Self::Strange
+            Self::Foreign
         }
     }
 }
@@ -93,22 +93,22 @@ impl Shown {
 /// # Errors
 /// The process is still running after `deadline`, or may not belong to the run and was therefore
 /// not killed.
-pub(super) fn kill(process: &Identity, folder: &Path, deadline: Duration) -> anyhow::Result<bool> {
+pub(super) fn kill(process: &ProcessIdentity, folder: &Path, deadline: Duration) -> anyhow::Result<bool> {
     let begun = Instant::now();
     let mut was_there = false;
-    while is_at_work(process) {
+    while is_running(process) {
         was_there = true;
-        let (why, timeout) = match Shown::of(process, folder) {
-            Shown::Ours => {
+        let (why, timeout) = match Ownership::of(process, folder) {
+            Ownership::Ours => {
                 // It may have ended in this moment.
                 let _gone = signal(pid_of(process)?, Signal::SIGKILL);
                 ("it is still running after SIGKILL", deadline)
             }
-            Shown::Ending => ("it is stuck while exiting", limits::ENDING_DEADLINE),
-            Shown::Strange => ("it does not appear to belong to the run", deadline),
+            Ownership::Exiting => ("it is stuck while exiting", limits::EXITING_TIMEOUT),
+            Ownership::Foreign => ("it does not appear to belong to the run", deadline),
         };
         ensure!(begun.elapsed() < timeout, why);
-        sleep(LOOK_PAUSE);
+        sleep(POLL_INTERVAL);
     }
     Ok(was_there)
 }
@@ -151,12 +151,12 @@ mod tests {
         compiler.stdin.take().unwrap().write_all(ENDING.as_bytes()).unwrap();
         assert!(compiler.wait().unwrap().success());
         let mut child = Command::new(&program).current_dir(folder.path()).stdin(Stdio::piped()).spawn().unwrap();
-        let process = Identity::of(child.id()).unwrap();
-        while Shown::of(&process, folder.path()) == Shown::Ours {
+        let process = ProcessIdentity::of(child.id()).unwrap();
+        while Ownership::of(&process, folder.path()) == Ownership::Ours {
             std::thread::yield_now();
         }
-        assert!(is_at_work(&process), "its files are open");
-        assert_eq!(Shown::of(&process, folder.path()), Shown::Ending);
+        assert!(is_running(&process), "its files are open");
+        assert_eq!(Ownership::of(&process, folder.path()), Ownership::Exiting);
         drop(child.stdin.take());
         assert!(kill(&process, folder.path(), Duration::ZERO).is_ok());
         child.wait().unwrap();
@@ -165,21 +165,21 @@ mod tests {
     #[test]
     fn zombie_is_not_running() {
         let mut child = Command::new("sleep").arg("600").spawn().unwrap();
-        let process = Identity::of(child.id()).unwrap();
-        assert!(is_at_work(&process));
+        let process = ProcessIdentity::of(child.id()).unwrap();
+        assert!(is_running(&process));
         child.kill().unwrap();
-        while is_at_work(&process) {
+        while is_running(&process) {
             std::thread::yield_now();
         }
-        assert_eq!(lives(&process), cfg!(target_os = "linux"), "its number is still its own");
+        assert_eq!(is_alive(&process), cfg!(target_os = "linux"), "its number is still its own");
         child.wait().unwrap();
     }
 
     #[test]
     fn identity_includes_start_time() {
-        let me = Identity::of(std::process::id()).unwrap();
-        assert!(lives(&me));
+        let me = ProcessIdentity::of(std::process::id()).unwrap();
+        assert!(is_alive(&me));
         let Some(started) = me.started else { return };
-        assert!(!lives(&Identity { started: Some(started + 1), ..me }));
+        assert!(!is_alive(&ProcessIdentity { started: Some(started + 1), ..me }));
     }
 }

@@ -25,10 +25,11 @@ pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
     let loops = loop_files()?.into_iter().filter(|file| file.starts_with(&folder));
     let loops = loops.map(|file| format!("the loop device of {}", file.display()));
     let processes = processes_of(&folder)?.into_iter().map(|pid| format!("process {pid}"));
-    let namespaces = namespace::within(&name_of(&folder))?;
+    let namespaces = namespace::processes_with_interface(&name_of(&folder))?;
     let namespaces = namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
     let groups = cgroup::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
-    let emptied = wiped_disk::half_gone(&folder)?.into_iter().map(|at| format!("the remains of a lost disk, {}", at.display()));
+    let emptied =
+        wiped_disk::interrupted_wipes(&folder)?.into_iter().map(|at| format!("the remains of a lost disk, {}", at.display()));
     Ok(mounts.chain(loops).chain(processes).chain(emptied).chain(namespaces).chain(groups).collect())
 }
 
@@ -39,7 +40,7 @@ pub fn is_mounted(at: &Path) -> io::Result<bool> {
 }
 
 /// Returns `nothing` on systems other than Linux, where the tool mounts nothing.
-fn or_nothing_elsewhere<T>(found: io::Result<T>, nothing: T) -> io::Result<T> {
+fn linux_only<T>(found: io::Result<T>, nothing: T) -> io::Result<T> {
     if cfg!(target_os = "linux") { found } else { Ok(nothing) }
 }
 
@@ -60,7 +61,7 @@ pub(crate) struct Mount {
 /// # Errors
 /// The mount table cannot be read.
 pub(crate) fn mount_table() -> io::Result<Vec<Mount>> {
-    let table = or_nothing_elsewhere(fs::read("/proc/self/mountinfo"), Vec::new())?;
+    let table = linux_only(fs::read("/proc/self/mountinfo"), Vec::new())?;
     Ok(table.split(|byte| *byte == b'\n').filter_map(mount).collect())
 }
 
@@ -146,11 +147,11 @@ fn names(folder: &Path, command_line: &[u8]) -> bool {
 }
 
 /// It names the folder, works in it, or is in a network namespace or a control group of the run.
-pub(super) fn is_of(folder: &Path, pid: u32) -> bool {
+pub(super) fn belongs_to_run(folder: &Path, pid: u32) -> bool {
     names(folder, &command_line(pid))
         || cgroup::is_in_a_group_of(folder, pid)
         || works_in(folder, pid)
-        || namespace::sees(pid, &name_of(folder))
+        || namespace::has_interface(pid, &name_of(folder))
 }
 
 #[cfg(test)]

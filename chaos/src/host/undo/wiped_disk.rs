@@ -17,7 +17,7 @@ const NAME: &str = "lost-data";
 ///
 /// # Errors
 /// The directory cannot be removed, or the journal cannot be written.
-pub(crate) fn empty(data: &Path, journal: &Journal) -> anyhow::Result<()> {
+pub(crate) fn wipe(data: &Path, journal: &Journal) -> anyhow::Result<()> {
     let at = data.with_file_name(NAME);
     let undo = Undo::Discard { at: at.clone() };
     journal.will(&undo).context("writing the undo journal")?;
@@ -50,7 +50,7 @@ pub(super) fn discard(folder: &Path, at: &Path) -> anyhow::Result<bool> {
 ///
 /// # Errors
 /// A folder cannot be read.
-pub(super) fn half_gone(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn interrupted_wipes(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let nodes = match fs::read_dir(folder.join("nodes")) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         nodes => nodes?,
@@ -68,7 +68,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::host::undo::{Confirmed, heal, left, scan};
+    use crate::host::undo::{ConfirmedCommands, heal, pending, scan};
 
     /// A node's data directory with something in it, and the run's folder.
     fn run() -> (tempfile::TempDir, PathBuf, PathBuf) {
@@ -84,10 +84,10 @@ mod tests {
     fn completed_wipe_leaves_nothing_to_undo() {
         let (_folder, root, data) = run();
         let journal = Journal::create(&root).unwrap();
-        empty(&data, &journal).unwrap();
-        assert!(!data.exists() && left(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());
-        empty(&data, &journal).unwrap();
-        assert!(left(&root).unwrap().is_empty(), "what is lost can be lost again");
+        wipe(&data, &journal).unwrap();
+        assert!(!data.exists() && pending(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());
+        wipe(&data, &journal).unwrap();
+        assert!(pending(&root).unwrap().is_empty(), "what is lost can be lost again");
     }
 
     /// The tool was killed during the wipe.
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(scan(&root).unwrap(), Vec::<String>::new(), "it was not begun");
         fs::rename(&data, &at).unwrap();
         assert_eq!(scan(&root).unwrap(), [format!("the remains of a lost disk, {}", at.display())]);
-        let healed = heal(&root, Duration::ZERO, &Confirmed::default()).unwrap();
+        let healed = heal(&root, Duration::ZERO, &ConfirmedCommands::default()).unwrap();
         assert_eq!((healed.undone.len(), healed.left.len()), (1, 0), "{healed:?}");
         assert!(!at.exists() && scan(&root).unwrap().is_empty());
     }

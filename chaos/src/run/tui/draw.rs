@@ -10,9 +10,9 @@ use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Sparkline, Table};
 
-use super::model::{Light, Model, NodeRow, NodeState, Shows};
+use super::model::{Indicator, IndicatorState, Model, NodeRow, NodeState};
 use crate::history::NodeRole;
-use crate::host::network::Passage;
+use crate::host::network::LinkState;
 
 /// The phases of a run, in order.
 const PHASES: [&str; 9] = ["start", "warm-up", "faults", "heal", "ask", "drain", "scan", "stop", "end"];
@@ -23,14 +23,14 @@ const TITLE_AND_FAULTS_HEIGHT_MIN: u16 = 5;
 
 /// Text styles, with or without colour.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Paint {
+pub(super) struct Theme {
     pub(super) is_coloured: bool,
 }
 
-impl Paint {
+impl Theme {
     /// Disables colour if `NO_COLOR` is set and not empty; see <https://no-color.org>.
     #[must_use]
-    pub(super) fn of_environment() -> Self {
+    pub(super) fn from_environment() -> Self {
         Self { is_coloured: std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()) }
     }
 
@@ -56,10 +56,10 @@ impl Paint {
     }
 }
 
-pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Paint) {
+pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Theme) {
     let area = frame.area();
     if area.width < PANELS_WIDTH_MIN || area.height < PANELS_HEIGHT_MIN {
-        return frame.render_widget(Paragraph::new(few_lines(model, paint)), area);
+        return frame.render_widget(Paragraph::new(compact_lines(model, paint)), area);
     }
     let rows = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
     // Two more rows hold the title and the column names.
@@ -79,15 +79,15 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Paint) {
     draw_nodes(frame, nodes, model, paint);
     draw_links(frame, links, model, paint);
     frame.render_widget(Paragraph::new(fault_lines(model, paint)).block(panel("faults and guards")), faults);
-    let lines: Vec<Line> = model.lights.iter().map(|light| light_line(light, paint)).collect();
+    let lines: Vec<Line> = model.lights.iter().map(|light| indicator_line(light, paint)).collect();
     frame.render_widget(Paragraph::new(lines).block(panel("invariants (hints only; the checker decides)")), lights);
     draw_rate(frame, rate, model, paint);
     draw_p99(frame, p99, model, paint);
-    frame.render_widget(Line::styled("q or Ctrl-C ends the run and cleans up", Paint::faint()), foot);
+    frame.render_widget(Line::styled("q or Ctrl-C ends the run and cleans up", Theme::faint()), foot);
 }
 
 fn panel(title: impl Into<String>) -> Block<'static> {
-    Block::new().borders(Borders::TOP).border_style(Paint::faint()).title(Span::raw(format!(" {} ", title.into())))
+    Block::new().borders(Borders::TOP).border_style(Theme::faint()).title(Span::raw(format!(" {} ", title.into())))
 }
 
 fn strong(text: impl Into<String>) -> Span<'static> {
@@ -102,12 +102,12 @@ fn headline(model: &Model) -> Line<'static> {
 fn phases(model: &Model) -> Line<'static> {
     let span = |phase: &'static str| match phase == model.phase {
         true => strong(format!("[{phase}] ")),
-        false => Span::styled(format!(" {phase}  "), Paint::faint()),
+        false => Span::styled(format!(" {phase}  "), Theme::faint()),
     };
     PHASES.into_iter().map(span).collect()
 }
 
-fn state(state: NodeState, paint: Paint) -> Span<'static> {
+fn state(state: NodeState, paint: Theme) -> Span<'static> {
     match state {
         NodeState::Up => Span::styled("up", paint.good()),
         NodeState::Cut => Span::styled("isolated", paint.warning()),
@@ -124,12 +124,12 @@ fn name(row: &NodeRow) -> String {
     member.map_or_else(|| node.to_string(), |member| format!("{node}→{member}"))
 }
 
-fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
+fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let heads = ["node", "state", "role", "term", "last", "committed", "applied", "behind", "snapshot"];
     let row = |row: &NodeRow| {
         let mut cells = vec![Cell::from(name(row)), Cell::from(state(row.state, paint))];
         // The last status of an unresponsive node is stale, so it is dimmed.
-        let style = if row.state.answers() { Style::new() } else { Paint::faint() };
+        let style = if row.state.answers() { Style::new() } else { Theme::faint() };
         if let Some(said) = &row.said {
             let name = said.role.name();
             let is_led = said.role == NodeRole::Leader && row.state.answers();
@@ -142,44 +142,44 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     };
     let widths = [4, 8, 9, 5, 9, 9, 9, 7, 9].map(Constraint::Length);
     let table = Table::new(model.nodes.iter().map(row), widths)
-        .header(Row::new(heads).style(Paint::faint()))
+        .header(Row::new(heads).style(Theme::faint()))
         .block(panel("nodes (a dimmed row is the last known status)"));
     frame.render_widget(table, area);
 }
 
-fn passage(passage: Passage, paint: Paint) -> Span<'static> {
+fn link_cell(passage: LinkState, paint: Theme) -> Span<'static> {
     match passage {
-        Passage::Free => Span::styled("ok", paint.good()),
-        Passage::Cut => Span::styled("CUT", paint.bad()),
-        Passage::Reset => Span::styled("RST", paint.bad()),
-        Passage::Impaired(_) => Span::styled("bad", paint.warning()),
+        LinkState::Free => Span::styled("ok", paint.good()),
+        LinkState::Cut => Span::styled("CUT", paint.bad()),
+        LinkState::Reset => Span::styled("RST", paint.bad()),
+        LinkState::Impaired(_) => Span::styled("bad", paint.warning()),
     }
 }
 
-fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
+fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let block = panel("links, from row to column");
     let Some(links) = &model.links else {
-        let why = Line::styled("nodes call each other directly", Paint::faint());
+        let why = Line::styled("nodes call each other directly", Theme::faint());
         return frame.render_widget(Paragraph::new(why).block(block), area);
     };
     let ids: Vec<u16> = model.nodes.iter().map(|row| row.node).collect();
     let heads = std::iter::once(String::new()).chain(ids.iter().map(|to| format!("to {to}")));
     let row = |from: u16| {
-        let cell = |to: &u16| links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| passage(*one, paint));
+        let cell = |to: &u16| links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| link_cell(*one, paint));
         Row::new(std::iter::once(Span::raw(from.to_string())).chain(ids.iter().map(cell)).map(Cell::from).collect::<Vec<_>>())
     };
     let widths = std::iter::once(1).chain(ids.iter().map(|_| 4)).map(Constraint::Length);
     let table = Table::new(ids.iter().map(|from| row(*from)), widths)
-        .header(Row::new(heads.map(Cell::from)).style(Paint::faint()))
+        .header(Row::new(heads.map(Cell::from)).style(Theme::faint()))
         .block(block);
     frame.render_widget(table, area);
 }
 
-fn fault_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
+fn fault_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
     let faults = &model.faults;
     let mut lines = Vec::new();
     match faults.on.is_empty() {
-        true => lines.push(Line::styled("no active fault", Paint::faint())),
+        true => lines.push(Line::styled("no active fault", Theme::faint())),
         false => lines.extend(faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning()))),
     }
     lines
@@ -190,18 +190,20 @@ fn fault_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
     let counts = Span::raw(format!("  placed {}  issued {}", traffic.placed, traffic.issued));
     let shed = (traffic.shed > 0).then(|| Span::styled(format!("  shed {}", traffic.shed), paint.bad()));
     lines.push([unknown, counts].into_iter().chain(shed).collect());
-    lines.extend(model.guards.iter().map(|guard| Line::styled(guard.clone(), Paint::faint())));
+    lines.extend(model.guards.iter().map(|guard| Line::styled(guard.clone(), Theme::faint())));
     lines
 }
 
-fn light_line(light: &Light, paint: Paint) -> Line<'static> {
+fn indicator_line(light: &Indicator, paint: Theme) -> Line<'static> {
     let name = format!("{:<4} {:<25}", light.invariant, light.what);
     match &light.shows {
-        Shows::Nothing(why) => Line::styled(format!("○ ?   {name} {why}"), Paint::faint()),
-        Shows::Held(looked_at) => {
+        IndicatorState::Nothing(why) => Line::styled(format!("○ ?   {name} {why}"), Theme::faint()),
+        IndicatorState::Held(looked_at) => {
             Line::from(vec![Span::styled("● ok  ", paint.good()), Span::raw(format!("{name} {looked_at}"))])
         }
-        Shows::Broken { at, seen } => Line::styled(format!("✗ RED {name} at {:.1} s: {seen}", at.as_secs_f64()), paint.bad()),
+        IndicatorState::Broken { at, seen } => {
+            Line::styled(format!("✗ RED {name} at {:.1} s: {seen}", at.as_secs_f64()), paint.bad())
+        }
     }
 }
 
@@ -212,7 +214,7 @@ fn newest<T: Copy>(values: impl DoubleEndedIterator<Item = T>, area: Rect) -> Ve
     values
 }
 
-fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
+fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let values = &model.traffic.issued_per_s;
     let (now, max) = (values.back().copied().unwrap_or_default(), values.iter().max().copied().unwrap_or_default());
     let block = panel(format!("orders/s {now}, 1-min peak {max}"));
@@ -220,7 +222,7 @@ fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
     frame.render_widget(curve, area);
 }
 
-fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
+fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let values = &model.traffic.p99_ms;
     let now = values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let max = values.iter().flatten().max().copied().unwrap_or_default();
@@ -230,11 +232,11 @@ fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Paint) {
 }
 
 /// The compact view. The most important lines come first, because the rest may not fit.
-fn few_lines(model: &Model, paint: Paint) -> Vec<Line<'static>> {
+fn compact_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
     let traffic = &model.traffic;
     let rate = traffic.issued_per_s.back().copied().unwrap_or_default();
     let mut lines = vec![Line::raw(format!("{} s {} {rate}/s", model.elapsed.as_secs(), model.phase))];
-    let is_red = |light: &&Light| matches!(light.shows, Shows::Broken { .. });
+    let is_red = |light: &&Indicator| matches!(light.shows, IndicatorState::Broken { .. });
     lines.extend(
         model.lights.iter().filter(is_red).map(|light| Line::styled(format!("✗ RED {}", light.invariant), paint.bad())),
     );

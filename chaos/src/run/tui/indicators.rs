@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::model::{Light, Shows};
+use super::model::{Indicator, IndicatorState};
 use crate::checks::invariant::Invariant;
 use crate::proto::admin::{GetStatusResponse, NodeRole, Totals};
 
@@ -24,33 +24,33 @@ pub(super) struct Writes {
     pub(super) acknowledged: u64,
 }
 
-pub(super) struct Lights {
+pub(super) struct Indicators {
     leaders: Leaders,
     digests: Digests,
     money: Money,
-    writes: Quickness,
+    writes: WriteRecovery,
     /// The time and description of each invariant's first violation.
     broken: BTreeMap<Invariant, (Duration, String)>,
 }
 
-impl Lights {
+impl Indicators {
     /// `first_success`: the bound of V14.
     pub(super) fn new(first_success: Duration) -> Self {
         Self {
             leaders: Leaders::default(),
             digests: Digests::default(),
             money: Money::default(),
-            writes: Quickness { first_success, ..Quickness::default() },
+            writes: WriteRecovery { first_success, ..WriteRecovery::default() },
             broken: BTreeMap::new(),
         }
     }
 
-    pub(super) fn look(&mut self, at: Duration, statuses: &Statuses, writes: Writes) {
+    pub(super) fn observe(&mut self, at: Duration, statuses: &Statuses, writes: Writes) {
         let seen = [
-            (Invariant::RaftSafety, self.leaders.look(statuses)),
-            (Invariant::ReplicasAgree, self.digests.look(statuses)),
-            (Invariant::MoneyBalances, self.money.look(statuses)),
-            (Invariant::Recovery, self.writes.look(at, writes)),
+            (Invariant::RaftSafety, self.leaders.observe(statuses)),
+            (Invariant::ReplicasAgree, self.digests.observe(statuses)),
+            (Invariant::MoneyBalances, self.money.observe(statuses)),
+            (Invariant::Recovery, self.writes.observe(at, writes)),
         ];
         for (invariant, seen) in seen {
             if let Some(seen) = seen {
@@ -59,16 +59,16 @@ impl Lights {
         }
     }
 
-    pub(super) fn shown(&self) -> Vec<Light> {
+    pub(super) fn current(&self) -> Vec<Indicator> {
         let light = |invariant: Invariant, what, so_far| {
-            let broken = self.broken.get(&invariant).map(|(at, seen)| Shows::Broken { at: *at, seen: seen.clone() });
-            Light { invariant: invariant.id(), what, shows: broken.unwrap_or(so_far) }
+            let broken = self.broken.get(&invariant).map(|(at, seen)| IndicatorState::Broken { at: *at, seen: seen.clone() });
+            Indicator { invariant: invariant.id(), what, shows: broken.unwrap_or(so_far) }
         };
         vec![
-            light(Invariant::RaftSafety, "one leader per term", self.leaders.shows()),
-            light(Invariant::ReplicasAgree, "same digest at same index", self.digests.shows()),
-            light(Invariant::MoneyBalances, "money adds up", self.money.shows()),
-            light(Invariant::Recovery, "writes resume in time", self.writes.shows()),
+            light(Invariant::RaftSafety, "one leader per term", self.leaders.state()),
+            light(Invariant::ReplicasAgree, "same digest at same index", self.digests.state()),
+            light(Invariant::MoneyBalances, "money adds up", self.money.state()),
+            light(Invariant::Recovery, "writes resume in time", self.writes.state()),
         ]
     }
 }
@@ -76,18 +76,18 @@ impl Lights {
 /// V16
 #[derive(Default)]
 struct Leaders {
-    of_terms: BTreeMap<u64, u64>,
+    leader_by_term: BTreeMap<u64, u64>,
     /// The last term of each member id. A node that lost its disk rejoins under a new id.
     terms: BTreeMap<u64, u64>,
 }
 
 impl Leaders {
-    fn look(&mut self, statuses: &Statuses) -> Option<String> {
-        let looks = statuses.iter().map(|(node, status)| self.look_at(*node, status));
+    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
+        let looks = statuses.iter().map(|(node, status)| self.observe_node(*node, status));
         looks.fold(None, Option::or)
     }
 
-    fn look_at(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
+    fn observe_node(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
         let (term, member) = (status.term, status.node_id);
         // An uninitialised node has no term. Its disk may have been wiped.
         if status.role() == NodeRole::Uninitialized {
@@ -110,14 +110,14 @@ impl Leaders {
         if leader == 0 {
             return None;
         }
-        let first = *self.of_terms.entry(term).or_insert(leader);
+        let first = *self.leader_by_term.entry(term).or_insert(leader);
         (first != leader).then(|| format!("term {term} has leaders {first} and {leader}"))
     }
 
-    fn shows(&self) -> Shows {
-        match self.of_terms.len() {
-            0 => Shows::Nothing("no leader yet".to_owned()),
-            terms => Shows::Held(format!("terms with a leader: {terms}")),
+    fn state(&self) -> IndicatorState {
+        match self.leader_by_term.len() {
+            0 => IndicatorState::Nothing("no leader yet".to_owned()),
+            terms => IndicatorState::Held(format!("terms with a leader: {terms}")),
         }
     }
 }
@@ -130,7 +130,7 @@ struct Digests {
 }
 
 impl Digests {
-    fn look(&mut self, statuses: &Statuses) -> Option<String> {
+    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
         let mut differ = None;
         for (node, status) in statuses {
             let (index, digest) = (status.applied_index, &status.digest);
@@ -150,10 +150,10 @@ impl Digests {
         differ
     }
 
-    fn shows(&self) -> Shows {
+    fn state(&self) -> IndicatorState {
         match self.compared {
-            0 => Shows::Nothing("no two nodes seen at the same index yet".to_owned()),
-            compared => Shows::Held(format!("digests compared: {compared}")),
+            0 => IndicatorState::Nothing("no two nodes seen at the same index yet".to_owned()),
+            compared => IndicatorState::Held(format!("digests compared: {compared}")),
         }
     }
 }
@@ -165,7 +165,7 @@ struct Money {
 }
 
 impl Money {
-    fn look(&mut self, statuses: &Statuses) -> Option<String> {
+    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
         let mut wrong = None;
         for (node, status) in statuses {
             let Some(totals) = &status.totals else { continue };
@@ -179,10 +179,10 @@ impl Money {
         wrong
     }
 
-    fn shows(&self) -> Shows {
+    fn state(&self) -> IndicatorState {
         match self.sums {
-            0 => Shows::Nothing("no totals yet".to_owned()),
-            sums => Shows::Held(format!("totals checked: {sums}")),
+            0 => IndicatorState::Nothing("no totals yet".to_owned()),
+            sums => IndicatorState::Held(format!("totals checked: {sums}")),
         }
     }
 }
@@ -196,7 +196,7 @@ fn missing_idr(totals: &Totals) -> i128 {
 
 /// The first half of V14: once a majority is healthy, a write is acknowledged within the bound.
 #[derive(Default)]
-struct Quickness {
+struct WriteRecovery {
     first_success: Duration,
     acknowledged: u64,
     /// Start of the wait: the last acknowledgement, or the time at which a majority became healthy.
@@ -204,8 +204,8 @@ struct Quickness {
     waited: Duration,
 }
 
-impl Quickness {
-    fn look(&mut self, at: Duration, writes: Writes) -> Option<String> {
+impl WriteRecovery {
+    fn observe(&mut self, at: Duration, writes: Writes) -> Option<String> {
         let is_news = writes.acknowledged != std::mem::replace(&mut self.acknowledged, writes.acknowledged);
         if !writes.are_due {
             self.due_since = None;
@@ -221,10 +221,10 @@ impl Quickness {
         })
     }
 
-    fn shows(&self) -> Shows {
+    fn state(&self) -> IndicatorState {
         match self.due_since {
-            None => Shows::Nothing("no traffic, or no healthy majority".to_owned()),
-            Some(_) => Shows::Held(format!("last write acknowledged {:.1} s ago", self.waited.as_secs_f64())),
+            None => IndicatorState::Nothing("no traffic, or no healthy majority".to_owned()),
+            Some(_) => IndicatorState::Held(format!("last write acknowledged {:.1} s ago", self.waited.as_secs_f64())),
         }
     }
 }
@@ -239,27 +239,27 @@ mod tests {
         Duration::from_secs(s)
     }
 
-    fn of<'a>(lights: &'a [Light], invariant: &str) -> &'a Shows {
+    fn of<'a>(lights: &'a [Indicator], invariant: &str) -> &'a IndicatorState {
         &lights.iter().find(|light| light.invariant == invariant).unwrap().shows
     }
 
     /// The state of one indicator after polls that are a second apart.
-    fn after(invariant: &str, looks: &[Vec<(u16, GetStatusResponse)>]) -> Shows {
-        let mut lights = Lights::new(at(5));
+    fn after(invariant: &str, looks: &[Vec<(u16, GetStatusResponse)>]) -> IndicatorState {
+        let mut lights = Indicators::new(at(5));
         for (second, statuses) in (0..).zip(looks) {
-            lights.look(at(second), statuses, NO_WRITES);
+            lights.observe(at(second), statuses, NO_WRITES);
         }
-        of(&lights.shown(), invariant).clone()
+        of(&lights.current(), invariant).clone()
     }
 
-    fn broken(at_s: u64, seen: &str) -> Shows {
-        Shows::Broken { at: at(at_s), seen: seen.to_owned() }
+    fn broken(at_s: u64, seen: &str) -> IndicatorState {
+        IndicatorState::Broken { at: at(at_s), seen: seen.to_owned() }
     }
 
     #[test]
     fn indicators_start_grey() {
-        let lights = Lights::new(at(5)).shown();
-        assert!(lights.iter().all(|light| matches!(light.shows, Shows::Nothing(_))), "{lights:?}");
+        let lights = Indicators::new(at(5)).current();
+        assert!(lights.iter().all(|light| matches!(light.shows, IndicatorState::Nothing(_))), "{lights:?}");
     }
 
     #[test]
@@ -270,14 +270,14 @@ mod tests {
         };
         let follows = |term, leader_id| GetStatusResponse { node_id: 3, term, leader_id, ..GetStatusResponse::default() };
         let candidate = GetStatusResponse { role: NodeRole::Candidate.into(), ..follows(3, 9) };
-        assert!(matches!(after("V16", &[vec![leads(1, 3), leads(2, 4), (3, candidate)]]), Shows::Held(_)));
+        assert!(matches!(after("V16", &[vec![leads(1, 3), leads(2, 4), (3, candidate)]]), IndicatorState::Held(_)));
         let two = broken(1, "term 3 has leaders 1 and 2");
         assert_eq!(after("V16", &[vec![leads(1, 3)], vec![leads(2, 3)], vec![leads(3, 4)]]), two, "and it stays");
         assert_eq!(after("V16", &[vec![leads(1, 3)], vec![(3, follows(3, 2))]]), two, "also as another says");
         let back = broken(1, "node 1 went back from term 3 to 2");
         assert_eq!(after("V16", &[vec![leads(1, 3)], vec![leads(1, 2)]]), back);
         let ahead = GetStatusResponse { applied_index: 2, committed_index: 1, last_log_index: 2, ..leads(1, 1).1 };
-        assert!(matches!(after("V16", &[vec![(1, ahead)]]), Shows::Broken { .. }));
+        assert!(matches!(after("V16", &[vec![(1, ahead)]]), IndicatorState::Broken { .. }));
     }
 
     #[test]
@@ -287,8 +287,8 @@ mod tests {
         };
         let (was, waits) = (says(3, 5, NodeRole::Leader), says(3, 0, NodeRole::Uninitialized));
         let held = [was.clone(), waits, says(4, 1, NodeRole::Learner), says(4, 6, NodeRole::Leader)];
-        assert!(matches!(after("V16", &held), Shows::Held(_)));
-        assert!(matches!(after("V16", &[was, says(3, 4, NodeRole::Follower)]), Shows::Broken { .. }));
+        assert!(matches!(after("V16", &held), IndicatorState::Held(_)));
+        assert!(matches!(after("V16", &[was, says(3, 4, NodeRole::Follower)]), IndicatorState::Broken { .. }));
     }
 
     #[test]
@@ -298,8 +298,11 @@ mod tests {
             digest: digest.to_owned(),
             ..GetStatusResponse::default()
         };
-        assert!(matches!(after("V13", &[vec![(1, has(7, "a")), (2, has(8, "b")), (3, has(0, ""))]]), Shows::Nothing(_)));
-        assert!(matches!(after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "a"))]]), Shows::Held(_)));
+        assert!(matches!(
+            after("V13", &[vec![(1, has(7, "a")), (2, has(8, "b")), (3, has(0, ""))]]),
+            IndicatorState::Nothing(_)
+        ));
+        assert!(matches!(after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "a"))]]), IndicatorState::Held(_)));
         let differ = broken(1, "nodes 1 and 2 differ at index 7");
         assert_eq!(after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "b"))]]), differ);
     }
@@ -317,27 +320,27 @@ mod tests {
             }),
             ..GetStatusResponse::default()
         };
-        assert!(matches!(after("V6", &[vec![(1, sums(100))]]), Shows::Held(_)));
+        assert!(matches!(after("V6", &[vec![(1, sums(100))]]), IndicatorState::Held(_)));
         assert_eq!(after("V6", &[vec![(1, sums(101))]]), broken(0, "node 1 at index 0: 1 IDR unaccounted for"));
     }
 
     /// The state of the V14 indicator after polls: the second, whether writes are due, and the
     /// number acknowledged.
-    fn writes(looks: &[(u64, bool, u64)]) -> Shows {
-        let mut lights = Lights::new(at(5));
+    fn writes(looks: &[(u64, bool, u64)]) -> IndicatorState {
+        let mut lights = Indicators::new(at(5));
         for &(second, are_due, acknowledged) in looks {
-            lights.look(at(second), &[], Writes { are_due, acknowledged });
+            lights.observe(at(second), &[], Writes { are_due, acknowledged });
         }
-        of(&lights.shown(), "V14").clone()
+        of(&lights.current(), "V14").clone()
     }
 
     #[test]
     fn stalled_healthy_majority_turns_red() {
-        let held = |looks: &[_]| matches!(writes(looks), Shows::Held(_));
+        let held = |looks: &[_]| matches!(writes(looks), IndicatorState::Held(_));
         assert!(held(&[(0, true, 0), (5, true, 0)]), "at the bound is in time");
-        assert!(matches!(writes(&[(0, true, 0), (6, true, 0)]), Shows::Broken { at, .. } if at.as_secs() == 6));
+        assert!(matches!(writes(&[(0, true, 0), (6, true, 0)]), IndicatorState::Broken { at, .. } if at.as_secs() == 6));
         assert!(held(&[(0, true, 0), (4, true, 1), (9, true, 1)]), "from the last acknowledgement");
         assert!(held(&[(0, true, 0), (4, false, 0), (60, true, 0)]), "not counted while no majority can work");
-        assert!(matches!(writes(&[(0, true, 0), (60, false, 0)]), Shows::Nothing(_)));
+        assert!(matches!(writes(&[(0, true, 0), (60, false, 0)]), IndicatorState::Nothing(_)));
     }
 }

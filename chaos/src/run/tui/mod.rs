@@ -18,19 +18,19 @@ use std::time::Duration;
 
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::run::progress::Live;
+use crate::run::progress::ProgressMode;
 use screen::Screen;
 use watcher::Watcher;
 
-pub use screen::is_there;
-pub use watcher::Watched;
+pub use screen::is_interactive;
+pub use watcher::RunHandles;
 
 /// Refresh interval of the view.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Displays the run until the future is dropped, if the full-screen view is selected.
-pub async fn show(run: &Watched<'_>) -> Infallible {
-    if run.progress.live() == Live::Screen {
+pub async fn show(run: &RunHandles<'_>) -> Infallible {
+    if run.progress.live() == ProgressMode::Screen {
         match Screen::take() {
             Ok(screen) => {
                 run.progress.is_on_screen(true);
@@ -44,13 +44,13 @@ pub async fn show(run: &Watched<'_>) -> Infallible {
 }
 
 /// Returns when the view has lost the terminal.
-async fn watch(run: &Watched<'_>, screen: Screen) {
+async fn watch(run: &RunHandles<'_>, screen: Screen) {
     let mut watcher = Watcher::new(run);
-    let mut ticks = interval(LOOK_INTERVAL);
+    let mut ticks = interval(REFRESH_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let model = watcher.look().await;
+        let model = watcher.poll().await;
         if screen.show(model).is_err() {
             return;
         }

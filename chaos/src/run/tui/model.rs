@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::history::NodeRole;
-use crate::host::network::{Direction, Passage};
+use crate::host::network::{Direction, LinkState};
 
 /// Seconds that the two sparklines cover.
 pub const CURVE_SECONDS: usize = 60;
@@ -18,12 +18,12 @@ pub struct Model {
     pub elapsed: Duration,
     pub nodes: Vec<NodeRow>,
     /// `None` if the nodes connect directly, without the tool's network.
-    pub links: Option<BTreeMap<Direction, Passage>>,
+    pub links: Option<BTreeMap<Direction, LinkState>>,
     pub faults: Faults,
     pub traffic: Traffic,
     /// One line for each guard, with its current value and its limit.
     pub guards: Vec<String>,
-    pub lights: Vec<Light>,
+    pub lights: Vec<Indicator>,
 }
 
 #[derive(Debug, Clone)]
@@ -31,7 +31,7 @@ pub struct NodeRow {
     pub node: u16,
     pub state: NodeState,
     /// The node's last status, which is current if the node responds.
-    pub said: Option<Said>,
+    pub said: Option<NodeStatus>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl NodeState {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Said {
+pub struct NodeStatus {
     /// The member id, which differs from the node's number after it has lost its disk.
     pub member: u64,
     pub role: NodeRole,
@@ -93,15 +93,15 @@ pub struct Traffic {
 
 /// Live estimate of one invariant. The checker decides later, from the history.
 #[derive(Debug, Clone)]
-pub struct Light {
+pub struct Indicator {
     /// The invariant's id.
     pub invariant: &'static str,
     pub what: &'static str,
-    pub shows: Shows,
+    pub shows: IndicatorState,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Shows {
+pub enum IndicatorState {
     /// There is no data, for this reason.
     Nothing(String),
     /// The invariant has held so far, over this evidence.

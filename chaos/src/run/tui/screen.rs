@@ -27,7 +27,7 @@ use ratatui::crossterm::cursor::Show;
 use ratatui::crossterm::execute;
 use ratatui::crossterm::terminal::{EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
 
-use super::draw::{Paint, draw};
+use super::draw::{Theme, draw};
 use super::model::Model;
 
 /// Polling interval of the keyboard.
@@ -36,7 +36,7 @@ const KEY_INTERVAL: Duration = Duration::from_millis(50);
 /// Whether the view can open: all standard streams are a capable terminal, and the tool is in its
 /// foreground.
 #[must_use]
-pub fn is_there() -> bool {
+pub fn is_interactive() -> bool {
     let are_terminals = stdin().is_terminal() && stdout().is_terminal() && stderr().is_terminal();
     let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
     // A background process is stopped when it touches the terminal.
@@ -45,7 +45,7 @@ pub fn is_there() -> bool {
 
 /// The view has ended, and the terminal is restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Over;
+pub(super) struct ViewClosed;
 
 pub(super) struct Screen {
     is_taken: Arc<AtomicBool>,
@@ -59,7 +59,7 @@ impl Screen {
     /// The terminal cannot be configured.
     pub(super) fn take() -> io::Result<Self> {
         let is_taken = Arc::new(AtomicBool::new(true));
-        give_back_before_panics_print(Arc::clone(&is_taken));
+        restore_on_panic(Arc::clone(&is_taken));
         // From here on, dropping `screen` restores the terminal if a later step fails.
         let mut screen = Self { is_taken: Arc::clone(&is_taken), models: None, thread: None };
         enable_raw_mode()?;
@@ -69,7 +69,7 @@ impl Screen {
         let work = move || {
             // The view is over, whether the run or the terminal ended it.
             let _ended = show(terminal, &to_draw, &is_taken);
-            give_back(&is_taken);
+            restore(&is_taken);
         };
         screen.models = Some(models);
         screen.thread = Some(thread::Builder::new().name("view".into()).spawn(work)?);
@@ -80,10 +80,10 @@ impl Screen {
     ///
     /// # Errors
     /// The view is over.
-    pub(super) fn show(&self, model: Model) -> Result<(), Over> {
-        match self.models.as_ref().ok_or(Over)?.try_send(Box::new(model)) {
+    pub(super) fn show(&self, model: Model) -> Result<(), ViewClosed> {
+        match self.models.as_ref().ok_or(ViewClosed)?.try_send(Box::new(model)) {
             Ok(()) | Err(TrySendError::Full(_)) => Ok(()),
-            Err(TrySendError::Disconnected(_)) => Err(Over),
+            Err(TrySendError::Disconnected(_)) => Err(ViewClosed),
         }
     }
 }
@@ -93,7 +93,7 @@ impl Drop for Screen {
         self.models = None;
         // A thread that panicked has already restored the terminal.
         let _ended = self.thread.take().map(JoinHandle::join);
-        give_back(&self.is_taken);
+        restore(&self.is_taken);
     }
 }
 
@@ -103,7 +103,7 @@ fn show(
     models: &Receiver<Box<Model>>,
     is_taken: &AtomicBool,
 ) -> io::Result<()> {
-    let paint = Paint::of_environment();
+    let paint = Theme::from_environment();
     let mut keys = Keys::open()?;
     loop {
         let model = match models.recv_timeout(KEY_INTERVAL) {
@@ -111,7 +111,7 @@ fn show(
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         };
-        if keys.are_to_end()? {
+        if keys.quit_requested()? {
             interrupt()?;
         }
         if !is_taken.load(Ordering::SeqCst) {
@@ -140,11 +140,11 @@ impl Keys {
     ///
     /// # Errors
     /// The terminal is gone.
-    fn are_to_end(&mut self) -> io::Result<bool> {
+    fn quit_requested(&mut self) -> io::Result<bool> {
         let mut typed = [0; 256];
         match self.0.read(&mut typed) {
             Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
-            Ok(length) => Ok(is_end(&typed[..length])),
+            Ok(length) => Ok(is_quit(&typed[..length])),
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => Ok(false),
             Err(error) => Err(error),
         }
@@ -152,7 +152,7 @@ impl Keys {
 }
 
 /// A `q` among other bytes is part of a paste or an escape sequence.
-fn is_end(typed: &[u8]) -> bool {
+fn is_quit(typed: &[u8]) -> bool {
     const CONTROL_C: u8 = 3;
     typed.contains(&CONTROL_C) || typed == b"q"
 }
@@ -164,7 +164,7 @@ fn interrupt() -> io::Result<()> {
 }
 
 /// Restores the terminal, unless that was already done.
-fn give_back(is_taken: &AtomicBool) {
+fn restore(is_taken: &AtomicBool) {
     if is_taken.swap(false, Ordering::SeqCst) {
         // A closed terminal needs no restoring.
         let _gone = execute!(stderr(), LeaveAlternateScreen, Show);
@@ -173,10 +173,10 @@ fn give_back(is_taken: &AtomicBool) {
 }
 
 /// The message would be lost on the alternate screen. The hook stays when the view is over, and does nothing then.
-fn give_back_before_panics_print(is_taken: Arc<AtomicBool>) {
+fn restore_on_panic(is_taken: Arc<AtomicBool>) {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        give_back(&is_taken);
+        restore(&is_taken);
         print(panic);
     }));
 }
@@ -201,7 +201,7 @@ mod tests {
             .join()
             .is_err()
         );
-        while screen.show(Model::default()) != Err(Over) {
+        while screen.show(Model::default()) != Err(ViewClosed) {
             thread::yield_now();
         }
     }
@@ -227,7 +227,7 @@ mod tests {
 
     #[test]
     fn only_q_and_ctrl_c_end_the_run() {
-        assert!(is_end(b"q") && is_end(b"\x03") && is_end(b"abc\x03"));
-        assert!(!is_end(b"c") && !is_end(b"\x1bOq") && !is_end(b"a quick brown fox"));
+        assert!(is_quit(b"q") && is_quit(b"\x03") && is_quit(b"abc\x03"));
+        assert!(!is_quit(b"c") && !is_quit(b"\x1bOq") && !is_quit(b"a quick brown fox"));
     }
 }

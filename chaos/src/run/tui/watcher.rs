@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::indicators::{Lights, Writes};
-use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, Said, Traffic};
+use super::indicators::{Indicators, Writes};
+use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, NodeStatus, Traffic};
 use crate::cluster::Cluster;
 use crate::faults;
 use crate::history::{FaultEvent, FaultStage, Recorder, wire};
-use crate::host::network::{Direction, Network, Passage};
+use crate::host::network::{Direction, LinkState, Network};
 use crate::proto::admin::GetStatusResponse;
 use crate::run::at_risk_idr;
 use crate::run::progress::Progress;
@@ -22,7 +22,7 @@ const PAUSES: [FaultKind; 2] = [FaultKind::PauseLeader, FaultKind::PauseFollower
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The parts of a run that the view reads.
-pub struct Watched<'a> {
+pub struct RunHandles<'a> {
     pub scenario: &'a Scenario,
     pub seed: u64,
     pub cluster: &'a Cluster,
@@ -32,27 +32,27 @@ pub struct Watched<'a> {
 }
 
 pub(super) struct Watcher<'a> {
-    run: &'a Watched<'a>,
+    run: &'a RunHandles<'a>,
     planned: usize,
     required: u32,
-    said: BTreeMap<u16, Said>,
+    last_status: BTreeMap<u16, NodeStatus>,
     curves: Curves,
-    lights: Lights,
+    lights: Indicators,
 }
 
 impl<'a> Watcher<'a> {
-    pub(super) fn new(run: &'a Watched<'a>) -> Self {
+    pub(super) fn new(run: &'a RunHandles<'a>) -> Self {
         let plan = faults::plan::plan(run.scenario, run.seed);
         let planned = plan.faults.len() + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
         // A condition requires every fault of each required round to take effect.
         let rounds = |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
         let by_conditions = plan.when.iter().map(|when| rounds(when.required, when.rounds.first().map_or(0, Vec::len)));
         let required = run.scenario.required.faults.values().copied().chain(by_conditions).sum();
-        let lights = Lights::new(run.scenario.bounds.first_success.get());
-        Self { run, planned, required, said: BTreeMap::new(), curves: Curves::default(), lights }
+        let lights = Indicators::new(run.scenario.bounds.first_success.get());
+        Self { run, planned, required, last_status: BTreeMap::new(), curves: Curves::default(), lights }
     }
 
-    pub(super) async fn look(&mut self) -> Model {
+    pub(super) async fn poll(&mut self) -> Model {
         let statuses = self.run.cluster.statuses().await;
         let at = Duration::from_nanos(self.run.recorder.now_ns());
         let links = self.run.cluster.network().map(Network::passages);
@@ -60,8 +60,8 @@ impl<'a> Watcher<'a> {
         let nodes = self.rows(&statuses, links.as_ref(), &on);
         let traffic = self.traffic(at);
         let phase = self.run.progress.phase();
-        let are_due = PHASES_WITH_BUYERS.contains(&phase) && can_work(&nodes, links.as_ref(), &on);
-        self.lights.look(at, &statuses, Writes { are_due, acknowledged: traffic.placed + traffic.issued });
+        let are_due = PHASES_WITH_BUYERS.contains(&phase) && has_healthy_majority(&nodes, links.as_ref(), &on);
+        self.lights.observe(at, &statuses, Writes { are_due, acknowledged: traffic.placed + traffic.issued });
         Model {
             title: format!("{}, seed {}", self.run.scenario.name, self.run.seed),
             phase,
@@ -69,26 +69,26 @@ impl<'a> Watcher<'a> {
             nodes,
             links,
             faults: Faults {
-                on: told(&on, at),
+                on: describe_faults(&on, at),
                 landed: self.run.recorder.faults().landed(),
                 planned: self.planned,
                 required: self.required,
             },
             traffic,
             guards: self.guards(at, &statuses),
-            lights: self.lights.shown(),
+            lights: self.lights.current(),
         }
     }
 
     fn rows(
         &mut self,
         statuses: &[(u16, GetStatusResponse)],
-        links: Option<&BTreeMap<Direction, Passage>>,
+        links: Option<&BTreeMap<Direction, LinkState>>,
         on: &[FaultEvent],
     ) -> Vec<NodeRow> {
         let longest = statuses.iter().map(|(_, status)| status.last_log_index).max().unwrap_or_default();
         for (node, status) in statuses {
-            self.said.insert(*node, said(status, longest));
+            self.last_status.insert(*node, node_status(status, longest));
         }
         let row = |node: u16, is_running: bool| {
             let answers = statuses.iter().any(|(id, _)| *id == node);
@@ -97,10 +97,10 @@ impl<'a> Watcher<'a> {
                 (false, _) => NodeState::Down,
                 (true, false) if is_paused => NodeState::Paused,
                 (true, false) => NodeState::Silent,
-                (true, true) if links.is_some_and(|links| is_cut_off(node, links)) => NodeState::Cut,
+                (true, true) if links.is_some_and(|links| is_isolated(node, links)) => NodeState::Cut,
                 (true, true) => NodeState::Up,
             };
-            NodeRow { node, state, said: self.said.get(&node).copied() }
+            NodeRow { node, state, said: self.last_status.get(&node).copied() }
         };
         self.run.cluster.nodes().iter().map(|node| row(node.id(), node.is_running())).collect()
     }
@@ -159,8 +159,8 @@ impl Curves {
     }
 }
 
-fn said(status: &GetStatusResponse, longest: u64) -> Said {
-    Said {
+fn node_status(status: &GetStatusResponse, longest: u64) -> NodeStatus {
+    NodeStatus {
         member: status.node_id,
         role: wire::node_role(status.role),
         term: status.term,
@@ -173,26 +173,26 @@ fn said(status: &GetStatusResponse, longest: u64) -> Said {
 }
 
 /// Whether all links from the node, or all links to it, are cut.
-fn is_cut_off(node: u16, links: &BTreeMap<Direction, Passage>) -> bool {
+fn is_isolated(node: u16, links: &BTreeMap<Direction, LinkState>) -> bool {
     let all_cut = |is_its: &dyn Fn(&Direction) -> bool| {
         let mut its = links.iter().filter(|(direction, _)| is_its(direction)).peekable();
-        its.peek().is_some() && its.all(|(_, passage)| matches!(passage, Passage::Cut | Passage::Reset))
+        its.peek().is_some() && its.all(|(_, passage)| matches!(passage, LinkState::Cut | LinkState::Reset))
     };
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }
 
 /// Whether a majority responds, has no active fault, and has unimpaired links. V14 is about whether
 /// it then makes progress.
-fn can_work(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, Passage>>, on: &[FaultEvent]) -> bool {
+fn has_healthy_majority(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, LinkState>>, on: &[FaultEvent]) -> bool {
     let is_whole = |row: &&NodeRow| row.state == NodeState::Up && on.iter().all(|event| event.node != row.node);
     let whole: Vec<u16> = nodes.iter().filter(is_whole).map(|row| row.node).collect();
     let is_within = |(from, to): &Direction| whole.contains(from) && whole.contains(to);
     let mut within = links.into_iter().flatten().filter(|(direction, _)| is_within(direction));
-    whole.len() > nodes.len() / 2 && within.all(|(_, passage)| *passage == Passage::Free)
+    whole.len() > nodes.len() / 2 && within.all(|(_, passage)| *passage == LinkState::Free)
 }
 
 /// One line for each fault, with all its targets.
-fn told(on: &[FaultEvent], at: Duration) -> Vec<String> {
+fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
     let line = |events: &[FaultEvent]| {
         let first = events.first()?;
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
@@ -210,15 +210,15 @@ fn told(on: &[FaultEvent], at: Duration) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::history::NodeRole;
-    use crate::scenario::Hurt;
+    use crate::scenario::FaultEffect;
 
     fn on(fault: u32, kind: &str, node: u16, stage: FaultStage) -> FaultEvent {
         FaultEvent { at_ns: 1_000_000_000, fault, stage, kind: kind.into(), node, role: NodeRole::Unknown, term: 0 }
     }
 
-    fn links(cut: &[Direction]) -> BTreeMap<Direction, Passage> {
+    fn links(cut: &[Direction]) -> BTreeMap<Direction, LinkState> {
         let all = (1..=3).flat_map(|from| (1..=3).map(move |to| (from, to))).filter(|(from, to)| from != to);
-        all.map(|one| (one, if cut.contains(&one) { Passage::Cut } else { Passage::Free })).collect()
+        all.map(|one| (one, if cut.contains(&one) { LinkState::Cut } else { LinkState::Free })).collect()
     }
 
     fn rows(states: [NodeState; 3]) -> Vec<NodeRow> {
@@ -227,28 +227,28 @@ mod tests {
 
     #[test]
     fn pause_kinds_pause_the_process() {
-        assert!(PAUSES.iter().all(|kind| kind.hurt() == Hurt::Pauses));
+        assert!(PAUSES.iter().all(|kind| kind.hurt() == FaultEffect::Pauses));
     }
 
     #[test]
     fn node_is_isolated_if_cut_in_either_direction() {
-        assert!(is_cut_off(1, &links(&[(1, 2), (1, 3)])), "it is mute");
-        assert!(is_cut_off(1, &links(&[(2, 1), (3, 1)])), "it is deaf");
-        assert!(!is_cut_off(1, &links(&[(1, 2), (3, 1)])));
-        assert!(!is_cut_off(2, &links(&[(1, 2), (1, 3)])), "the others are not");
+        assert!(is_isolated(1, &links(&[(1, 2), (1, 3)])), "it is mute");
+        assert!(is_isolated(1, &links(&[(2, 1), (3, 1)])), "it is deaf");
+        assert!(!is_isolated(1, &links(&[(1, 2), (3, 1)])));
+        assert!(!is_isolated(2, &links(&[(1, 2), (1, 3)])), "the others are not");
     }
 
     #[test]
     fn healthy_majority_has_no_faults_and_no_cut_links() {
         use NodeState::{Cut, Down, Up};
-        assert!(can_work(&rows([Up; 3]), None, &[]));
-        assert!(can_work(&rows([Down, Up, Up]), Some(&links(&[])), &[]));
-        assert!(!can_work(&rows([Down, Down, Up]), Some(&links(&[])), &[]));
-        assert!(can_work(&rows([Cut, Up, Up]), Some(&links(&[(1, 2), (1, 3)])), &[]));
-        assert!(!can_work(&rows([Cut, Up, Up]), Some(&links(&[(2, 3)])), &[]));
+        assert!(has_healthy_majority(&rows([Up; 3]), None, &[]));
+        assert!(has_healthy_majority(&rows([Down, Up, Up]), Some(&links(&[])), &[]));
+        assert!(!has_healthy_majority(&rows([Down, Down, Up]), Some(&links(&[])), &[]));
+        assert!(has_healthy_majority(&rows([Cut, Up, Up]), Some(&links(&[(1, 2), (1, 3)])), &[]));
+        assert!(!has_healthy_majority(&rows([Cut, Up, Up]), Some(&links(&[(2, 3)])), &[]));
         let slow = |node| on(1, "stall-disk-leader", node, FaultStage::Effective);
-        assert!(can_work(&rows([Up; 3]), None, &[slow(1)]));
-        assert!(!can_work(&rows([Up; 3]), None, &[slow(1), slow(2)]));
+        assert!(has_healthy_majority(&rows([Up; 3]), None, &[slow(1)]));
+        assert!(!has_healthy_majority(&rows([Up; 3]), None, &[slow(1), slow(2)]));
     }
 
     #[test]
@@ -258,7 +258,7 @@ mod tests {
             on(3, "kill-all", 2, FaultStage::Injected),
             on(4, "mute-leader", 2, FaultStage::Injected),
         ];
-        let lines = told(&events, Duration::from_millis(2_500));
+        let lines = describe_faults(&events, Duration::from_millis(2_500));
         assert_eq!(lines, ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]);
     }
 

@@ -4,40 +4,40 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 
-use super::{span_within, within};
+use super::{check_range, check_span_range};
 use crate::limits;
-use crate::scenario::{BackEnd, FaultKind, Hurt, Limit, Packets, Parameters, Scenario, Share, Size};
+use crate::scenario::{BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size};
 
-enum Has {
-    Never,
-    Perhaps,
-    Always,
+enum Presence {
+    Forbidden,
+    Optional,
+    Required,
 }
 
 pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Parameters) -> anyhow::Result<()> {
     check_back_end(key, scenario.network.back_end, kind)?;
     let (name, hurt) = (kind.name(), kind.hurt());
     ensure!(
-        hurt != Hurt::LosesDisks || !scenario.needs_network(),
+        hurt != FaultEffect::LosesDisks || !scenario.needs_network(),
         "{key}: {name} cannot be combined with network faults or network.back_end, which link only the initial members"
     );
-    let always_of = |wanted: Hurt| if hurt == wanted { Has::Always } else { Has::Never };
+    let always_of = |wanted: FaultEffect| if hurt == wanted { Presence::Required } else { Presence::Forbidden };
     let delay = match hurt {
-        Hurt::Slows | Hurt::SlowsDisks | Hurt::SlowsNotices => Has::Always,
-        _ if hits_packets(hurt) => Has::Perhaps,
-        _ => Has::Never,
+        FaultEffect::Slows | FaultEffect::SlowsDisks | FaultEffect::SlowsNotices => Presence::Required,
+        _ if affects_packets(hurt) => Presence::Optional,
+        _ => Presence::Forbidden,
     };
-    let packets = if hits_packets(hurt) { Has::Always } else { Has::Never };
+    let packets = if affects_packets(hurt) { Presence::Required } else { Presence::Forbidden };
     for (parameter, is_given, presence) in [
         ("delay", given.delay.is_some(), delay),
         ("packets", given.packets.is_some(), packets),
-        ("offset", given.offset.is_some(), always_of(Hurt::WrongsClocks)),
-        ("point", given.point.is_some(), always_of(Hurt::Crashes)),
-        ("limit", given.limit.is_some(), if is_limit(hurt) { Has::Always } else { Has::Never }),
+        ("offset", given.offset.is_some(), always_of(FaultEffect::WrongsClocks)),
+        ("point", given.point.is_some(), always_of(FaultEffect::Crashes)),
+        ("limit", given.limit.is_some(), if is_limit(hurt) { Presence::Required } else { Presence::Forbidden }),
     ] {
         match (presence, is_given) {
-            (Has::Always, false) => bail!("{key}: {name} needs a value for {parameter}"),
-            (Has::Never, true) => bail!("{key}: {name} does not take {parameter}"),
+            (Presence::Required, false) => bail!("{key}: {name} needs a value for {parameter}"),
+            (Presence::Forbidden, true) => bail!("{key}: {name} does not take {parameter}"),
             _ => {}
         }
     }
@@ -45,7 +45,7 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
         [("delay", given.delay, limits::LINK_DELAY_MAX), ("offset", given.offset, limits::CLOCK_OFFSET_MAX)]
     {
         if let Some(value) = value {
-            span_within(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
+            check_span_range(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
         }
     }
     if let Some(limit) = given.limit {
@@ -54,14 +54,14 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
     given.packets.map_or(Ok(()), |packets| check_packets(key, kind, &packets))
 }
 
-const fn is_limit(hurt: Hurt) -> bool {
-    matches!(hurt, Hurt::LimitsCpu | Hurt::LimitsMemory | Hurt::LimitsDescriptors)
+const fn is_limit(hurt: FaultEffect) -> bool {
+    matches!(hurt, FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors)
 }
 
 fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
     let name = match limit.hurt() {
-        Hurt::LimitsCpu => "cpu",
-        Hurt::LimitsMemory => "memory",
+        FaultEffect::LimitsCpu => "cpu",
+        FaultEffect::LimitsMemory => "memory",
         _ => "descriptors",
     };
     ensure!(limit.hurt() == kind.hurt(), "{key}: {} does not take limit.{name}", kind.name());
@@ -70,9 +70,9 @@ fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
         Limit::Cpu(share) => check_cpu(&key, share),
         Limit::Memory(size) => {
             let name = format!("{key} (bytes)");
-            within(&name, size.bytes(), limits::MEMORY_BYTES_MIN, limits::MEMORY_BYTES_MAX)
+            check_range(&name, size.bytes(), limits::MEMORY_BYTES_MIN, limits::MEMORY_BYTES_MAX)
         }
-        Limit::Descriptors(count) => within(&key, count, 0, limits::DESCRIPTORS_SPARE_MAX),
+        Limit::Descriptors(count) => check_range(&key, count, 0, limits::DESCRIPTORS_SPARE_MAX),
     }
 }
 
@@ -82,32 +82,33 @@ pub(super) fn check_cpu(key: &str, share: Share) -> anyhow::Result<()> {
     Ok(())
 }
 
-const fn hits_packets(hurt: Hurt) -> bool {
-    matches!(hurt, Hurt::LosesPackets | Hurt::CorruptsPackets)
+const fn affects_packets(hurt: FaultEffect) -> bool {
+    matches!(hurt, FaultEffect::LosesPackets | FaultEffect::CorruptsPackets)
 }
 
 fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Result<()> {
     let (name, hurt) = (kind.name(), kind.hurt());
     let can = match back_end {
         // The switch sees packets, not connections.
-        BackEnd::Switch => hurt != Hurt::Resets,
-        BackEnd::Proxies => !hits_packets(hurt),
-        BackEnd::Nftables => !hits_packets(hurt) && !matches!(hurt, Hurt::Slows | Hurt::Resets),
+        BackEnd::Switch => hurt != FaultEffect::Resets,
+        BackEnd::Proxies => !affects_packets(hurt),
+        BackEnd::Nftables => !affects_packets(hurt) && !matches!(hurt, FaultEffect::Slows | FaultEffect::Resets),
     };
     ensure!(can, "{key}: {name} is not supported by network.back_end {:?}", back_end.name());
     Ok(())
 }
 
 fn check_packets(key: &str, kind: FaultKind, packets: &Packets) -> anyhow::Result<()> {
-    let (needed, share) = if kind.hurt() == Hurt::LosesPackets { ("loss", packets.loss) } else { ("corrupt", packets.corrupt) };
+    let (needed, share) =
+        if kind.hurt() == FaultEffect::LosesPackets { ("loss", packets.loss) } else { ("corrupt", packets.corrupt) };
     ensure!(share > Share::default(), "{key}: {} needs packets.{needed} above 0%", kind.name());
     for (name, share) in
         [("loss", packets.loss), ("reorder", packets.reorder), ("duplicate", packets.duplicate), ("corrupt", packets.corrupt)]
     {
-        let max = limits::PACKETS_HIT_MAX;
+        let max = limits::PACKETS_AFFECTED_MAX;
         ensure!(share <= max, "{key}.packets.{name} must be 0% to {max}, but is {share}");
     }
     let rate = packets.bytes_per_s.map_or(limits::LINK_BYTES_PER_S_MAX, Size::bytes);
     let name = format!("{key}.packets.bytes_per_s (bytes)");
-    within(&name, rate, limits::LINK_BYTES_PER_S_MIN, limits::LINK_BYTES_PER_S_MAX)
+    check_range(&name, rate, limits::LINK_BYTES_PER_S_MIN, limits::LINK_BYTES_PER_S_MAX)
 }

@@ -44,7 +44,7 @@ fn v9_not_done_call_took_effect() {
 }
 
 /// Turns the first call that was not done into `asked`, rejected with `DISK_LOW`.
-fn turned_away_for_want_of_room(run: &mut Run, asked: Request) -> OpId {
+fn reject_with_disk_low(run: &mut Run, asked: Request) -> OpId {
     let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
     answer.outcome = Outcome::NotDone { reason: "DISK_LOW".into() };
     let op = answer.op;
@@ -61,10 +61,10 @@ fn v9_disk_low_for_a_call_that_is_no_new_order() {
     let order = [0xd1; 16];
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let new = Request::PlaceOrder { order, account: "buyer".into(), series: *b"A24", quantity: 1 };
-    turned_away_for_want_of_room(&mut run, new);
-    let verdict = judged(&run);
+    reject_with_disk_low(&mut run, new);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Held, "a new order may be rejected: {}", summary(&verdict));
-    flags(&["V9"], |run| Some(turned_away_for_want_of_room(run, Request::CancelOrder { order })));
+    flags(&["V9"], |run| Some(reject_with_disk_low(run, Request::CancelOrder { order })));
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn v11_read_at_an_uncommitted_index() {
     let time_ms = run.log.iter().find(|entry| entry.log_index == next).unwrap().proposed_at_ms;
     let Outcome::Read(read) = &mut answer_of(&mut run, OpId(op)).outcome else { unreachable!() };
     (read.read_index, read.ledger_time_ms) = (Some(next), time_ms);
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
     let is_early = |shown: &Violation| shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent");
     assert!(!v11.shown.is_empty() && v11.shown.iter().all(is_early), "{}", summary(&verdict));
@@ -177,13 +177,13 @@ fn v11_search_alone_finds_an_impossible_response() {
     read.answer = ReadAnswer::Absent;
     let op = answer.op;
     let mut finding = Finding::new("V11", "the search alone");
-    linearizability_search::orders_can_be_explained(&ops(&run), &mut finding);
+    linearizability_search::search_orders(&ops(&run), &mut finding);
     assert!(finding.shown.iter().any(|shown| shown.ops.contains(&op.0)), "{finding:?}");
 }
 
 #[test]
 fn v12_call_without_response_stays_unknown() {
-    doubts("V12", |run| {
+    cannot_confirm("V12", |run| {
         let op =
             answer(run, 0, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::SeriesOpened, .. }))).op;
         run.records.retain(|record| !matches!(record, Record::Return(answer) if answer.op == op));
@@ -265,7 +265,7 @@ fn v9_refused_read() {
 
 #[test]
 fn v11_only_unanswered_reads_is_inconclusive() {
-    doubts("V11", |run| {
+    cannot_confirm("V11", |run| {
         for record in &mut run.records {
             if let Record::Return(answer) = record
                 && matches!(answer.outcome, Outcome::Read(_))
@@ -402,7 +402,7 @@ fn v12_absent_write_takes_effect_later() {
 
 #[test]
 fn v12_stale_read_resolves_nothing() {
-    doubts("V12", |run| {
+    cannot_confirm("V12", |run| {
         unknown_and_asked(run, Consistency::Stale, 400);
     });
 }
@@ -424,7 +424,7 @@ fn v22_timed_out_payment_counts_only_under_overload() {
         let answer = answer(&mut run, 400, is_issue);
         answer.at_ns += 10_000_000_000;
         answer.outcome = Outcome::NotDone { reason: "NOT_IN_TIME".into() };
-        let verdict = judged(&run);
+        let verdict = verdict_of(&run);
         let v22 = verdict.invariants.iter().find(|finding| finding.id == "V22").unwrap();
         assert_eq!(v22.violations > 0, goodput_share.is_some(), "{}", summary(&verdict));
     }
@@ -432,7 +432,7 @@ fn v22_timed_out_payment_counts_only_under_overload() {
 
 #[test]
 fn v22_surge_with_low_goodput_or_no_shedding() {
-    doubts("V22", |run| run.facts.bounds.goodput_share = Some(0.01));
+    cannot_confirm("V22", |run| run.facts.bounds.goodput_share = Some(0.01));
     let verdict = violated(&["V22"], |run| {
         // No surge issues a thousand times what the run issues at its best.
         run.facts.bounds.goodput_share = Some(1_000.0);

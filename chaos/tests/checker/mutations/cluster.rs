@@ -1,7 +1,7 @@
 //! Mutations of the cluster's state (V13, V16, V19 to V21), and the verdict's statistics.
 
-use stampede_chaos::run::Ended;
-use stampede_chaos::run::outcome::judge;
+use stampede_chaos::run::RunEnd;
+use stampede_chaos::run::outcome::check_run;
 
 use super::*;
 
@@ -52,7 +52,7 @@ fn v13_digest_missing_for_an_index() {
 
 #[test]
 fn v13_replica_without_digests_is_inconclusive() {
-    doubts("V13", |run| {
+    cannot_confirm("V13", |run| {
         run.records.retain(|record| !matches!(record, Record::Digest { node: 2, .. }));
         for record in &mut run.records {
             if let Record::Status(sample) = record
@@ -92,7 +92,7 @@ fn v16_term_goes_back() {
 
 #[test]
 fn v20_too_few_leader_kills() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         run.records.retain(
             |record| !matches!(record, Record::Fault(event) if event.fault == 1 && event.stage == FaultStage::Effective),
         );
@@ -112,7 +112,7 @@ fn v16_response_term_older_than_its_entry() {
 fn v16_log_term_goes_back() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.iter_mut().find(|entry| entry.log_index == 100).unwrap().term = 0;
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     let v16 = verdict.invariants.iter().find(|finding| finding.id == "V16").unwrap();
     assert_eq!(v16.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(), [Some(100)], "{}", summary(&verdict));
 }
@@ -127,7 +127,7 @@ fn v16_exported_logs_differ() {
 
 #[test]
 fn v20_no_effective_fault_is_inconclusive() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         run.facts.required_faults.clear();
         run.records.retain(|record| !matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective));
     });
@@ -135,7 +135,7 @@ fn v20_no_effective_fault_is_inconclusive() {
 
 #[test]
 fn v20_kill_all_must_hit_every_node() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         run.facts.required_faults = vec![RequiredFault { kind: "kill-all".into(), at_least: 1, ..RequiredFault::default() }];
         for record in &mut run.records {
             if let Record::Fault(event) = record {
@@ -152,7 +152,7 @@ fn require_a_snapshot_install(run: &mut Run) {
 
 #[test]
 fn v20_required_snapshot_install() {
-    doubts("V20", require_a_snapshot_install);
+    cannot_confirm("V20", require_a_snapshot_install);
     holds(|run| {
         require_a_snapshot_install(run);
         let (mut samples, mut installed) = (0, 0);
@@ -231,7 +231,7 @@ fn v21_missing_events_file_is_inconclusive() {
 }
 
 /// Makes the first killed node exit with this code instead.
-fn ends_with(run: &mut Run, wanted: i32) -> u16 {
+fn set_exit_code(run: &mut Run, wanted: i32) -> u16 {
     let exit = run.records.iter_mut().find_map(|record| match record {
         Record::Process(event) if matches!(event.step, ProcessStep::Exited { .. }) => Some(event),
         _ => None,
@@ -242,7 +242,7 @@ fn ends_with(run: &mut Run, wanted: i32) -> u16 {
 }
 
 /// Turns that node's faults into corruption of its files.
-fn was_damaged(run: &mut Run, node: u16) {
+fn mark_corrupted(run: &mut Run, node: u16) {
     for record in &mut run.records {
         if let Record::Fault(event) = record
             && event.node == node
@@ -256,7 +256,7 @@ fn was_damaged(run: &mut Run, node: u16) {
 #[test]
 fn v19_node_rejects_intact_data() {
     flags(&["V19"], |run| {
-        ends_with(run, 21);
+        set_exit_code(run, 21);
         None
     });
 }
@@ -266,7 +266,7 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
     for (refuses, has_key, exit) in [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)] {
         let mut run = clean(SEED, ORDERS, PER_ROUND);
         if refuses {
-            ends_with(&mut run, 21);
+            set_exit_code(&mut run, 21);
         }
         if !has_key {
             run.facts.serial_key.clear();
@@ -277,7 +277,7 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
         let folder = run.write(&root.path().join("run"));
         std::fs::remove_file(folder.log()).unwrap();
         std::fs::remove_file(folder.events()).unwrap();
-        let judgement = judge(&folder, &Ended::Guard("guards.no_contact".into())).unwrap();
+        let judgement = check_run(&folder, &RunEnd::Guard("guards.no_contact".into())).unwrap();
         assert_eq!((judgement.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
         if exit == Exit::Violated {
             assert_eq!(judgement.violated, ["V19"]);
@@ -289,8 +289,8 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
 #[test]
 fn v19_corrupted_node_exits_with_wrong_code() {
     flags(&["V19"], |run| {
-        let node = ends_with(run, 101);
-        was_damaged(run, node);
+        let node = set_exit_code(run, 101);
+        mark_corrupted(run, node);
         None
     });
 }
@@ -298,8 +298,8 @@ fn v19_corrupted_node_exits_with_wrong_code() {
 #[test]
 fn v19_corrupted_node_with_correct_exit_holds() {
     holds(|run| {
-        let node = ends_with(run, 21);
-        was_damaged(run, node);
+        let node = set_exit_code(run, 21);
+        mark_corrupted(run, node);
         takes_part(run, node, |_| {});
     });
 }
@@ -316,8 +316,8 @@ fn v19_corrupted_node_forgets_its_vote_or_log() {
     ];
     for forget in forgets {
         flags(&["V19"], |run| {
-            let node = ends_with(run, 21);
-            was_damaged(run, node);
+            let node = set_exit_code(run, 21);
+            mark_corrupted(run, node);
             takes_part(run, node, forget);
             None
         });

@@ -38,7 +38,7 @@ fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
 
 #[test]
 fn clean_run_provokes_every_failure_and_holds() {
-    let verdict = judged(&provoking(|_| {}));
+    let verdict = verdict_of(&provoking(|_| {}));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     for one in FailureOf2024::ALL {
         let found = failure(&verdict, one);

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn missing_call_record_is_inconclusive() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         let at = run
             .records
             .iter()
@@ -15,12 +15,12 @@ fn missing_call_record_is_inconclusive() {
 
 #[test]
 fn unfinished_run_is_inconclusive() {
-    doubts("V20", |run| run.records.truncate(run.records.len() - 1));
+    cannot_confirm("V20", |run| run.records.truncate(run.records.len() - 1));
 }
 
 #[test]
 fn missing_scan_is_inconclusive() {
-    doubts("V1", |run| {
+    cannot_confirm("V1", |run| {
         run.scans.remove(&2);
     });
 }
@@ -28,7 +28,7 @@ fn missing_scan_is_inconclusive() {
 #[test]
 fn unreadable_scan_is_inconclusive() {
     for nodes in [&[2][..], &[1, 2, 3]] {
-        doubts("V20", |run| {
+        cannot_confirm("V20", |run| {
             for (_, scan) in run.scans.iter_mut().filter(|(node, _)| nodes.contains(node)) {
                 scan[1_000].item = None;
             }
@@ -38,14 +38,14 @@ fn unreadable_scan_is_inconclusive() {
 
 #[test]
 fn hole_in_the_log_is_inconclusive() {
-    doubts("V11", |run| {
+    cannot_confirm("V11", |run| {
         run.log.remove(300);
     });
 }
 
 #[test]
 fn log_without_its_beginning_is_inconclusive() {
-    doubts("V11", |run| run.log.retain(|entry| entry.log_index >= 300));
+    cannot_confirm("V11", |run| run.log.retain(|entry| entry.log_index >= 300));
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn torn_history_is_inconclusive() {
 
 #[test]
 fn duplicate_return_is_inconclusive() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         let answer = answer(run, 50, is_issue).clone();
         let end = run.records.len() - 1;
         run.records.insert(end, Record::Return(answer));
@@ -70,7 +70,7 @@ fn duplicate_return_is_inconclusive() {
 
 #[test]
 fn read_without_return_is_inconclusive() {
-    doubts("V20", |run| {
+    cannot_confirm("V20", |run| {
         let op = answer(run, 50, is_issued_order).op;
         run.records.retain(|record| !matches!(record, Record::Return(answer) if answer.op == op));
     });
@@ -78,7 +78,7 @@ fn read_without_return_is_inconclusive() {
 
 #[test]
 fn write_without_call_record_is_inconclusive() {
-    doubts("V9", |run| {
+    cannot_confirm("V9", |run| {
         let op = answer(run, 500, is_issue).op;
         run.records.retain(|record| !matches!(record, Record::Invoke(invoke) if invoke.op == op));
     });
@@ -86,7 +86,7 @@ fn write_without_call_record_is_inconclusive() {
 
 #[test]
 fn issued_order_without_its_first_call_is_inconclusive() {
-    doubts("V3", |run| {
+    cannot_confirm("V3", |run| {
         let issue = answer(run, 400, is_issue).op;
         let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else { unreachable!() };
         run.records.retain(|record| {
@@ -102,7 +102,7 @@ fn every_prefix_of_a_clean_history_is_inconclusive() {
         let length = run.records.len();
         for cut in (0..length - 1).step_by(length / cuts).rev() {
             run.records.truncate(cut);
-            let verdict = judged(&run);
+            let verdict = verdict_of(&run);
             assert_eq!(verdict.exit(), Exit::Inconclusive, "{orders} orders, cut at {cut}: {}", summary(&verdict));
         }
     }
@@ -110,7 +110,7 @@ fn every_prefix_of_a_clean_history_is_inconclusive() {
 
 #[test]
 fn replica_scanned_too_early_is_inconclusive() {
-    doubts("V1", |run| {
+    cannot_confirm("V1", |run| {
         let items = run.scans.get_mut(&3).unwrap();
         items.truncate(1);
         let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
@@ -123,7 +123,7 @@ fn replica_scanned_too_early_is_inconclusive() {
 fn log_exported_too_early_is_inconclusive() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.truncate(200);
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
     for why in ["responses name a position outside the exported log", "reads have an index beyond the exported log"] {
@@ -143,7 +143,7 @@ fn short_log_does_not_excuse_a_wrong_position() {
         answer.op.0
     });
     let moved: Vec<u64> = moved.collect();
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
     let named: Vec<u64> = v11.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
     assert!(moved.iter().all(|op| named.contains(op)), "{moved:?}: {}", summary(&verdict));

@@ -39,7 +39,7 @@ fn mutations_are_found_among_200_000_calls() {
     serials(altered).codes.fold ^= 1;
     let altered = altered.op;
 
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert!(verdict.calls.total > 200_000, "{}", verdict.calls.total);
     let shown = |id| verdict.invariants.iter().filter(move |finding| finding.id == id).flat_map(|finding| &finding.shown);
     for (id, guilty) in [("V1", deleted.op), ("V11", one.op), ("V11", other.op), ("V3", altered)] {
@@ -97,7 +97,7 @@ fn v3_wrong_printed_code() {
 
 /// Puts all payments in one batch, which may exceed its budget of codes, and removes the codes from
 /// the last response to a repeated notification.
-fn a_batch_beyond_its_codes(orders: u32) -> Run {
+fn batch_without_codes(orders: u32) -> Run {
     let mut run = clean(SEED, orders, 24);
     for record in &mut run.records {
         if let Record::Invoke(Invoke { batch, request: Request::RecordPayment { .. }, .. }) = record {
@@ -114,9 +114,9 @@ fn a_batch_beyond_its_codes(orders: u32) -> Run {
 
 #[test]
 fn v3_v8_v17_batch_may_omit_codes_only_beyond_its_budget() {
-    let verdict = judged(&a_batch_beyond_its_codes(12_000));
+    let verdict = verdict_of(&batch_without_codes(12_000));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
-    let verdict = judged(&a_batch_beyond_its_codes(3_000));
+    let verdict = verdict_of(&batch_without_codes(3_000));
     let broken: Vec<&str> =
         verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
     assert_eq!(broken, ["V3"], "{}", summary(&verdict));
@@ -417,7 +417,7 @@ fn v7_payment_without_charge() {
 }
 
 /// A payment for which the provider recorded only a charge and its notifications.
-fn never_paid_back(run: &Run) -> PaymentName {
+fn unrefunded_payment(run: &Run) -> PaymentName {
     let books =
         || run.records.iter().filter_map(|record| if let Record::Provider(event) = record { Some(event) } else { None });
     let is_paid_back = |name| books().any(|event| event.payment == name && matches!(event.step, ProviderStep::PaidOut { .. }));
@@ -426,8 +426,8 @@ fn never_paid_back(run: &Run) -> PaymentName {
 
 #[test]
 fn v7_notification_without_charge_is_inconclusive() {
-    doubts("V7", |run| {
-        let payment = never_paid_back(run);
+    cannot_confirm("V7", |run| {
+        let payment = unrefunded_payment(run);
         run.records.retain(|record| {
             !matches!(record, Record::Provider(event) if event.payment == payment && event.step == ProviderStep::ChargeAccepted)
         });
@@ -436,8 +436,8 @@ fn v7_notification_without_charge_is_inconclusive() {
 
 #[test]
 fn v7_unanswered_notification_without_charge_is_inconclusive() {
-    doubts("V7", |run| {
-        let payment = never_paid_back(run);
+    cannot_confirm("V7", |run| {
+        let payment = unrefunded_payment(run);
         let is_lost = |step: &ProviderStep| matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. });
         run.records
             .retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment && is_lost(&event.step)));
@@ -446,8 +446,8 @@ fn v7_unanswered_notification_without_charge_is_inconclusive() {
 
 #[test]
 fn v7_notification_answered_under_another_id_is_inconclusive() {
-    doubts("V7", |run| {
-        let payment = never_paid_back(run);
+    cannot_confirm("V7", |run| {
+        let payment = unrefunded_payment(run);
         run.records.retain_mut(|record| match record {
             Record::Provider(event) if event.payment == payment => {
                 if matches!(event.step, ProviderStep::NoticeAnswered { .. }) {
@@ -492,7 +492,7 @@ fn v18_overdue_order_keeps_its_stamps() {
             *at_ns += 10_000_000_000;
         }
     }
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     let broken: Vec<&str> =
         verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
     assert_eq!(broken, ["V18"], "{}", summary(&verdict));

@@ -3,7 +3,7 @@
 use super::*;
 
 /// Turns the first kill into a lost disk. Returns the node and the time of its restart.
-fn lost_its_disk(run: &mut Run) -> (u16, u64) {
+fn lose_disk(run: &mut Run) -> (u16, u64) {
     let mut lost = None;
     for record in &mut run.records {
         if let Record::Fault(event) = record {
@@ -23,7 +23,7 @@ fn lost_its_disk(run: &mut Run) -> (u16, u64) {
 }
 
 /// The node's statuses from that time on.
-fn its_own(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &mut StatusSample> {
+fn statuses_since(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &mut StatusSample> {
     run.records.iter_mut().filter_map(move |record| match record {
         Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => Some(&mut **sample),
         _ => None,
@@ -31,8 +31,8 @@ fn its_own(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &
 }
 
 /// Makes the node a new member that starts as a learner.
-fn comes_back_anew(run: &mut Run, lost: (u16, u64)) {
-    for (nth, sample) in its_own(run, lost).enumerate() {
+fn rejoin_as_new_member(run: &mut Run, lost: (u16, u64)) {
+    for (nth, sample) in statuses_since(run, lost).enumerate() {
         sample.member = Appended(4);
         if nth == 0 {
             sample.role = NodeRole::Learner;
@@ -43,7 +43,7 @@ fn comes_back_anew(run: &mut Run, lost: (u16, u64)) {
 #[test]
 fn v19_wiped_node_continues_under_its_old_id() {
     flags(&["V19"], |run| {
-        lost_its_disk(run);
+        lose_disk(run);
         None
     });
 }
@@ -51,9 +51,9 @@ fn v19_wiped_node_continues_under_its_old_id() {
 #[test]
 fn v19_new_member_never_becomes_a_voter() {
     flags(&["V19"], |run| {
-        let lost = lost_its_disk(run);
-        comes_back_anew(run, lost);
-        its_own(run, lost).for_each(|sample| sample.role = NodeRole::Learner);
+        let lost = lose_disk(run);
+        rejoin_as_new_member(run, lost);
+        statuses_since(run, lost).for_each(|sample| sample.role = NodeRole::Learner);
         None
     });
 }
@@ -61,13 +61,13 @@ fn v19_new_member_never_becomes_a_voter() {
 #[test]
 fn wiped_node_that_rejoins_as_a_new_member_holds() {
     let verdict = holds(|run| {
-        let lost = lost_its_disk(run);
-        comes_back_anew(run, lost);
+        let lost = lose_disk(run);
+        rejoin_as_new_member(run, lost);
         // It started with no state.
-        let first = its_own(run, lost).next().unwrap();
+        let first = statuses_since(run, lost).next().unwrap();
         (first.member, first.role, first.term, first.voted_for, first.leader) =
             (Appended(u64::from(lost.0)), NodeRole::Uninitialized, 0, 0, 0);
-        its_own(run, lost).nth(1).unwrap().role = NodeRole::Learner;
+        statuses_since(run, lost).nth(1).unwrap().role = NodeRole::Learner;
     });
     let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();
     assert!(v19.checked > 10, "{v19:?}");

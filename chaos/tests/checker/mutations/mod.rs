@@ -29,7 +29,7 @@ const SEED: u64 = 7;
 const ORDERS: u32 = 1_000;
 const PER_ROUND: usize = 8;
 
-fn judged(run: &Run) -> Verdict {
+fn verdict_of(run: &Run) -> Verdict {
     let folder = tempfile::tempdir().unwrap();
     recheck(&run.write(&folder.path().join("run"))).unwrap()
 }
@@ -57,7 +57,7 @@ fn misses(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
 fn violated(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let guilty = alter(&mut run);
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Violated, "{}", summary(&verdict));
     for id in ids {
         let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
@@ -76,12 +76,12 @@ fn violated(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) -> Verdi
 }
 
 /// Alters a clean run and expects that check `id` cannot confirm safety.
-fn doubts(id: &str, alter: impl FnOnce(&mut Run)) {
+fn cannot_confirm(id: &str, alter: impl FnOnce(&mut Run)) {
     let verdict = inconclusive(id, alter);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Inconclusive, "{}", summary(&verdict));
 }
 
-/// As [`doubts`], for an objective: safety must hold.
+/// As [`cannot_confirm`], for an objective: safety must hold.
 fn cannot_measure(id: &str, alter: impl FnOnce(&mut Run)) {
     let verdict = inconclusive(id, alter);
     let expected = (Some(Ruling::Held), Some(Objectives::Inconclusive));
@@ -91,7 +91,7 @@ fn cannot_measure(id: &str, alter: impl FnOnce(&mut Run)) {
 fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
     let finding = verdict.invariants.iter().find(|finding| finding.id == id).unwrap();
     assert!(!finding.inconclusive.is_empty(), "{}", summary(&verdict));
@@ -170,7 +170,7 @@ fn shown_order(answer: &mut Return) -> &mut OrderSeen {
 #[test]
 fn clean_runs_are_held() {
     for seed in 1..=5 {
-        let verdict = judged(&clean(seed, ORDERS, PER_ROUND));
+        let verdict = verdict_of(&clean(seed, ORDERS, PER_ROUND));
         assert_eq!(verdict.verdict, Ruling::Held, "seed {seed}: {}", summary(&verdict));
         assert_eq!(verdict.leader_kills, 2);
         assert!(verdict.orders_issued > u64::from(ORDERS) * 2 / 3);
@@ -215,7 +215,7 @@ const FAILURES_CHECKED: [u64; 5] = [1_030, 89, 0, 1, 40];
 
 #[test]
 fn each_check_examines_the_whole_clean_run() {
-    let verdict = judged(&clean(SEED, 1_000, 24));
+    let verdict = verdict_of(&clean(SEED, 1_000, 24));
     assert!(verdict.invariants.iter().all(|finding| finding.violations == 0), "{}", summary(&verdict));
     let checked: Vec<(&str, u64)> = verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
     let failures: Vec<u64> = verdict.failures_2024.iter().map(|failure| failure.checked).collect();
@@ -283,7 +283,7 @@ fn request_of(run: &Run, op: OpId) -> Request {
 fn holds(alter: impl FnOnce(&mut Run)) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     verdict
 }

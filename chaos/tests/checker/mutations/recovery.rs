@@ -42,7 +42,7 @@ fn v14_writes_stall_after_recovery() {
             answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
         }
     }
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
     assert!(shown.any(|shown| shown.text.contains("although a majority was healthy")), "{}", summary(&verdict));
 }
@@ -152,7 +152,7 @@ fn v14_no_fresh_write_succeeds() {
 #[test]
 fn v14_sold_out_run_holds() {
     let run = clean_with(SEED, ORDERS, PER_ROUND, ORDERS.into());
-    let verdict = judged(&run);
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     assert!(verdict.calls.refused > 500, "{:?}", verdict.calls);
 }
@@ -205,7 +205,7 @@ fn v14_last_arrival_ends_the_last_window() {
 #[test]
 fn v15_recovered_cluster_holds() {
     let verdict = holds(|run| {
-        asks_for_no_lasting_damage(run);
+        enable_v15(run);
     });
     let v15 = verdict.invariants.iter().find(|finding| finding.id == "V15").unwrap();
     assert!(v15.checked >= 50, "{v15:?}");
@@ -214,7 +214,7 @@ fn v15_recovered_cluster_holds() {
 #[test]
 fn v15_service_stays_slow() {
     misses(&["V15"], |run| {
-        let from_ns = asks_for_no_lasting_damage(run);
+        let from_ns = enable_v15(run);
         // Every response from then on is late, as if it waited behind a backlog.
         for record in &mut run.records {
             if let Record::Return(answer) = record
@@ -228,7 +228,7 @@ fn v15_service_stays_slow() {
 }
 
 /// Sets V15's bound, and returns the start of the period that V15 checks.
-fn asks_for_no_lasting_damage(run: &mut Run) -> u64 {
+fn enable_v15(run: &mut Run) -> u64 {
     const WHOLE_AGAIN_MS: u64 = 100;
     run.facts.bounds.whole_again_ms = Some(WHOLE_AGAIN_MS);
     let healed = run.records.iter().filter_map(|record| match record {

@@ -3,7 +3,7 @@
 use stampede_chaos::host::undo::scan;
 
 use super::drill::Drill;
-use super::moments::Moments;
+use super::moments::KillDelays;
 use crate::support::requires::has_disks;
 use crate::support::{node_program, shared, until, watchdog_of};
 
@@ -23,7 +23,7 @@ lasts_max = "500ms"
 "#;
 
 impl Drill {
-    fn of_disks() -> Self {
+    fn with_disks() -> Self {
         node_program();
         Self::start(STALLS, None)
     }
@@ -35,9 +35,9 @@ fn watchdog_cleans_up_disks() {
     if !has_disks() {
         return;
     }
-    let mut drill = Drill::of_disks();
+    let mut drill = Drill::with_disks();
     drill.until("a disk was frozen", Drill::is_frozen);
-    Moments::from_printed_seed().wait(0..500);
+    KillDelays::from_printed_seed().wait(0..500);
     drill.tool.kill().unwrap();
     drill.tool.wait().unwrap();
     // The watchdog waits a while for orphans before it exits.
@@ -52,9 +52,9 @@ fn watchdog_cleans_up_after_a_kill_during_setup() {
     if !has_disks() {
         return;
     }
-    let mut moments = Moments::from_printed_seed();
+    let mut moments = KillDelays::from_printed_seed();
     for begun in 1..=6 {
-        let mut drill = Drill::of_disks();
+        let mut drill = Drill::with_disks();
         drill.until("so much had begun", |drill| drill.has_begun(begun));
         moments.wait(0..10);
         drill.tool.kill().unwrap();
@@ -70,10 +70,10 @@ fn heal_cleans_up_disks() {
     if !has_disks() {
         return;
     }
-    let mut moments = Moments::from_printed_seed();
+    let mut moments = KillDelays::from_printed_seed();
     // Kill once while the disks are created, and twice at random times in the run.
     for after_ms in [0..500, 500..3_500, 3_500..6_000] {
-        let mut drill = Drill::of_disks();
+        let mut drill = Drill::with_disks();
         drill.until("it had begun", |drill| drill.has_begun(1));
         moments.wait(after_ms);
         drill.kill_both();
@@ -90,7 +90,7 @@ fn heal_thaws_a_frozen_disk() {
     let stall = "[[faults.at]]\nkind = \"stall-disk-follower\"\nat = \"100ms\"\nlasts = \"8s\"\n";
     let mut drill = Drill::start(stall, None);
     drill.until("a disk was frozen", Drill::is_frozen);
-    Moments::from_printed_seed().wait(100..500);
+    KillDelays::from_printed_seed().wait(100..500);
     drill.kill_both();
     assert!(drill.is_frozen(), "no process is left to thaw it");
     drill.heal();

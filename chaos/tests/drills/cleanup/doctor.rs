@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use stampede_chaos::host::undo::{left, scan};
+use stampede_chaos::host::undo::{pending, scan};
 
 use crate::support::requires::has_disks;
 use crate::support::{Killed, TOOL, shared, until, until_some, watchdog_of};
@@ -18,7 +18,7 @@ fn watchdog_cleans_up_after_a_killed_doctor() {
     let drills = folder.path().canonicalize().unwrap().join("target/drills");
     let mut doctor = Killed::spawn(Command::new(TOOL).arg("doctor").current_dir(folder.path()).stdout(Stdio::null()));
     let probed = || std::fs::read_dir(&drills).ok()?.flatten().map(|entry| entry.path()).next();
-    let has_begun = |run: &PathBuf| left(run).is_ok_and(|left| !left.is_empty());
+    let has_begun = |run: &PathBuf| pending(run).is_ok_and(|left| !left.is_empty());
     let run = until_some("it has begun to make a disk", || probed().filter(has_begun));
     doctor.kill().unwrap();
     doctor.wait().unwrap();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
-use stampede_chaos::host::undo::{Identity, Undo, left, scan};
+use stampede_chaos::host::undo::{ProcessIdentity, Undo, pending, scan};
 
 use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};
 
@@ -36,9 +36,9 @@ orders = "20/s"
 "#;
 
 /// A stub node that ignores SIGTERM and the closing of its standard input.
-pub const DEAF: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
+pub const STUBBORN_NODE: &str = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\nexec sleep 600\n";
 /// A stub node that exits when its standard input closes, as a real node does.
-pub const HEARS: &str = "#!/bin/sh\nexec cat\n";
+pub const OBEDIENT_NODE: &str = "#!/bin/sh\nexec cat\n";
 
 /// A running drill that is cleaned up when the test ends.
 pub struct Drill {
@@ -81,16 +81,16 @@ impl Drill {
 
     /// Whether the journal has at least this many pending undo steps.
     pub fn has_begun(&self, undos: usize) -> bool {
-        left(&self.run).unwrap_or_default().len() >= undos
+        pending(&self.run).unwrap_or_default().len() >= undos
     }
 
     pub fn is_frozen(&self) -> bool {
-        left(&self.run).unwrap_or_default().iter().any(|undo| matches!(undo, Undo::Thaw { .. }))
+        pending(&self.run).unwrap_or_default().iter().any(|undo| matches!(undo, Undo::Thaw { .. }))
     }
 
     /// The node processes that were started and have not exited.
-    pub fn nodes(&self) -> Vec<Identity> {
-        let begun = left(&self.run).unwrap_or_default().into_iter();
+    pub fn nodes(&self) -> Vec<ProcessIdentity> {
+        let begun = pending(&self.run).unwrap_or_default().into_iter();
         begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None }).collect()
     }
 
@@ -99,7 +99,7 @@ impl Drill {
     }
 
     pub fn is_paused(&self) -> bool {
-        let stat = |node: &Identity| std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default();
+        let stat = |node: &ProcessIdentity| std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default();
         self.nodes().iter().any(|node| stat(node).contains(") T "))
     }
 

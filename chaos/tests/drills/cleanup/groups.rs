@@ -4,8 +4,8 @@ use std::path::Path;
 
 use stampede_chaos::host::undo::scan;
 
-use super::drill::{DEAF, Drill, HEARS};
-use super::moments::Moments;
+use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
+use super::moments::KillDelays;
 use crate::support::requires::has_groups;
 use crate::support::{shared, until, watchdog_of};
 
@@ -20,7 +20,7 @@ limit = { cpu = "10%" }
 "#;
 
 impl Drill {
-    fn of_groups(program: &str) -> Self {
+    fn with_groups(program: &str) -> Self {
         Self::start(GROUPED, Some(program))
     }
 }
@@ -36,7 +36,7 @@ fn watchdog_removes_control_groups() {
     if !has_groups() {
         return;
     }
-    let mut drill = Drill::of_groups(DEAF);
+    let mut drill = Drill::with_groups(STUBBORN_NODE);
     drill.until("three nodes were in their groups", Drill::is_up);
     assert!(groups(&drill.run) >= 3, "{:?}", scan(&drill.run));
     drill.tool.kill().unwrap();
@@ -51,10 +51,10 @@ fn heal_removes_control_groups() {
     if !has_groups() {
         return;
     }
-    let mut moments = Moments::from_printed_seed();
+    let mut moments = KillDelays::from_printed_seed();
     // Kill once when everything is up, and then while groups are created and nodes start.
     for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
-        let mut drill = Drill::of_groups(if after_ms.is_none() { DEAF } else { HEARS });
+        let mut drill = Drill::with_groups(if after_ms.is_none() { STUBBORN_NODE } else { OBEDIENT_NODE });
         match after_ms.clone() {
             None => drill.until("three nodes were in their groups", Drill::is_up),
             Some(after_ms) => {

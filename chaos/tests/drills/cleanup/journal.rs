@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::host::undo::{Confirmed, Identity, Journal, Undo, heal, left, scan};
+use stampede_chaos::host::undo::{ConfirmedCommands, Journal, ProcessIdentity, Undo, heal, pending, scan};
 
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
@@ -15,12 +15,12 @@ use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
 /// Starts a watchdog and waits until it is armed.
 fn watchdog(run: &Path) -> Killed {
     let mut watchdog = Killed::spawn(Command::new(TOOL).arg("watchdog").arg(run).stdin(Stdio::piped()).stdout(Stdio::piped()));
-    hear(&mut watchdog);
+    read_ack(&mut watchdog);
     watchdog
 }
 
 /// Reads the watchdog's acknowledgement.
-fn hear(watchdog: &mut Killed) {
+fn read_ack(watchdog: &mut Killed) {
     let mut answer = [0];
     watchdog.stdout.as_mut().unwrap().read_exact(&mut answer).unwrap();
     assert_eq!(answer, *b"+");
@@ -48,7 +48,7 @@ fn watchdog_kills_orphans_when_its_pipe_closes() {
     let journal = Journal::create(run.path()).unwrap();
     let sleep = || Killed::spawn(Command::new("sleep").arg("600").current_dir(run.path()));
     let (mut orphan, mut seen_to_end) = (sleep(), sleep());
-    let undo = |child: &Killed| Undo::Kill(Identity::of(child.id()).unwrap());
+    let undo = |child: &Killed| Undo::Kill(ProcessIdentity::of(child.id()).unwrap());
     journal.will(&undo(&orphan)).unwrap();
     journal.will(&undo(&seen_to_end)).unwrap();
     journal.done(&undo(&seen_to_end)).unwrap();
@@ -78,7 +78,7 @@ fn watchdog_thaws_a_disk_after_its_deadline() {
     let mut pipe = watchdog.stdin.take().unwrap();
     let word = serde_json::json!({"will-freeze": {"at": at, "at_most_ms": 300}});
     writeln!(pipe, "{word}").unwrap();
-    hear(&mut watchdog);
+    read_ack(&mut watchdog);
     command("fsfreeze", &[Path::new("-f"), &at]);
     let written = std::thread::spawn({
         let file = at.join("file");
@@ -90,7 +90,7 @@ fn watchdog_thaws_a_disk_after_its_deadline() {
     drop(pipe);
     assert!(watchdog.wait().unwrap().success());
     assert_eq!(
-        (scan(&run).unwrap(), left(&run).unwrap().len()),
+        (scan(&run).unwrap(), pending(&run).unwrap().len()),
         (Vec::new(), 1),
         "what the watchdog took back is not written down"
     );
@@ -110,10 +110,10 @@ fn heal_undoes_the_readable_part_of_a_corrupt_journal() {
     let mut orphan = Killed::spawn(Command::new("sleep").arg("600").current_dir(&run));
     let path = run.join("undo.jsonl");
     let before = std::fs::read_to_string(&path).unwrap();
-    journal.will(&Undo::Kill(Identity::of(orphan.id()).unwrap())).unwrap();
+    journal.will(&Undo::Kill(ProcessIdentity::of(orphan.id()).unwrap())).unwrap();
     let text = std::fs::read_to_string(&path).unwrap();
     std::fs::write(&path, format!("{before}{{\"will\":{{\"thaw\":{{\"at\n{}", &text[before.len()..])).unwrap();
-    let healed = heal(&run, Duration::ZERO, &Confirmed::default()).unwrap();
+    let healed = heal(&run, Duration::ZERO, &ConfirmedCommands::default()).unwrap();
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&orphan.wait().unwrap()), Some(9));
     assert_eq!(healed.left.len(), 1, "and the line is told: {healed:?}");

@@ -8,9 +8,9 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// Source of the random delays.
-pub struct Moments(ChaCha8Rng);
+pub struct KillDelays(ChaCha8Rng);
 
-impl Moments {
+impl KillDelays {
     pub fn from_printed_seed() -> Self {
         let seed: u64 =
             std::env::var("DRILL_KILL_SEED").map_or_else(|_| RandomState::new().hash_one(0), |seed| seed.parse().unwrap());

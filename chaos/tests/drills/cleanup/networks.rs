@@ -1,10 +1,10 @@
 //! Clean-up after a killed drill that uses network namespaces: no namespace, link or node remains.
 
-use stampede_chaos::host::undo::{lives, scan};
+use stampede_chaos::host::undo::{is_alive, scan};
 use stampede_chaos::scenario::BackEnd;
 
-use super::drill::{DEAF, Drill, HEARS};
-use super::moments::Moments;
+use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
+use super::moments::KillDelays;
 use crate::support::requires::has_network;
 use crate::support::{drill_links, shared, until, watchdog_of};
 
@@ -30,7 +30,7 @@ beside = true
 
 impl Drill {
     /// `program` is the script that the nodes run.
-    fn of_namespaces(back_end: BackEnd, program: &str) -> Self {
+    fn with_namespaces(back_end: BackEnd, program: &str) -> Self {
         Self::start(&SWITCHED.replace("BACK_END", back_end.name()), Some(program))
     }
 }
@@ -44,7 +44,7 @@ fn networks() -> impl Iterator<Item = BackEnd> {
 fn watchdog_removes_namespaces() {
     let _machine = shared();
     for back_end in networks() {
-        let mut drill = Drill::of_namespaces(back_end, DEAF);
+        let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
         drill.until("three nodes were in their namespaces", Drill::is_up);
         let in_namespaces = scan(&drill.run).unwrap().iter().filter(|left| left.contains("network namespace")).count();
         assert_eq!((in_namespaces, drill_links()), (3, Vec::new()), "the machine's own network is left alone");
@@ -58,9 +58,9 @@ fn watchdog_removes_namespaces() {
 #[test]
 fn heal_removes_namespaces() {
     let _machine = shared();
-    let mut moments = Moments::from_printed_seed();
+    let mut moments = KillDelays::from_printed_seed();
     for back_end in networks() {
-        let mut drill = Drill::of_namespaces(back_end, DEAF);
+        let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
         drill.until("three nodes were in their namespaces", Drill::is_up);
         let nodes = drill.nodes();
         drill.kill_both();
@@ -69,12 +69,12 @@ fn heal_removes_namespaces() {
             // recognises the node.
             until("the links have gone", || scan(&drill.run).unwrap().is_empty());
         }
-        assert!(nodes.iter().all(lives), "they are deaf");
+        assert!(nodes.iter().all(is_alive), "they are deaf");
         drill.heal();
-        until("no node is left", || !nodes.iter().any(lives));
+        until("no node is left", || !nodes.iter().any(is_alive));
         // While namespaces are made, and nodes started.
         for after_ms in [0..3, 3..10, 10..20, 20..40, 40..80] {
-            let mut drill = Drill::of_namespaces(back_end, HEARS);
+            let mut drill = Drill::with_namespaces(back_end, OBEDIENT_NODE);
             drill.until("it had begun", |drill| drill.has_begun(1));
             moments.wait(after_ms);
             drill.kill_both();
@@ -88,7 +88,7 @@ fn heal_removes_namespaces() {
 #[test]
 fn paused_node_and_partition_are_cleaned_up() {
     let _machine = shared();
-    let mut moments = Moments::from_printed_seed();
+    let mut moments = KillDelays::from_printed_seed();
     // Prefer nftables, whose rules are in the kernel. The other back ends' partitions end with the
     // tool.
     let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
@@ -106,7 +106,7 @@ fn paused_node_and_partition_are_cleaned_up() {
             drill.kill_both();
             drill.heal();
         }
-        until("no node is left", || !nodes.iter().any(lives));
+        until("no node is left", || !nodes.iter().any(is_alive));
         assert_eq!((scan(&drill.run).unwrap(), drill_links()), (Vec::new(), Vec::new()));
     }
 }

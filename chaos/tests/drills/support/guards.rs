@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use stampede_chaos::host::undo::{Confirmed, heal};
+use stampede_chaos::host::undo::{ConfirmedCommands, heal};
 
 /// A process that is killed when the guard is dropped.
 pub struct Killed(Child);
@@ -43,6 +43,6 @@ pub struct HealedAtTheEnd(pub PathBuf);
 
 impl Drop for HealedAtTheEnd {
     fn drop(&mut self) {
-        let _is_for_people_to_see = heal(&self.0, Duration::ZERO, &Confirmed::default());
+        let _is_for_people_to_see = heal(&self.0, Duration::ZERO, &ConfirmedCommands::default());
     }
 }

@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
 /// Polling interval of the file.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A set of proxies, which stop when it is dropped.
 pub struct Relays {
@@ -57,7 +57,7 @@ async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, cut: &Path) -> io:
             return Ok(());
         }
         while cut.exists() {
-            tokio::time::sleep(LOOK_PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         to.write_all(&bytes[..count]).await?;
     }

@@ -17,8 +17,8 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant, Raft};
 
-use crate::consensus::health::disk_space::{LowDisks, Verdict, Voter, judge};
-use crate::consensus::health::leadership::{Leadership, has_answered};
+use crate::consensus::health::disk_space::{LowDiskAction, LowDiskState, Voter, decide};
+use crate::consensus::health::leadership::{Leadership, has_recent_ack};
 use crate::consensus::metrics::Metrics;
 use crate::consensus::raft::state_machine::StateMachine;
 use crate::consensus::types::TypeConfig;
@@ -26,38 +26,38 @@ use crate::limits;
 use crate::storage::LedgerStore;
 
 /// A term in which this node is the leader, and a start time within it.
-struct Office<RT: AsyncRuntime> {
+struct Tenure<RT: AsyncRuntime> {
     term: u64,
     since: InstantOf<TypeConfig<RT>>,
 }
 
 pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
     raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-    disks: Arc<LowDisks>,
+    disks: Arc<LowDiskState>,
     metrics: Arc<Metrics>,
     heard_within: Duration,
     stopped: Arc<AtomicBool>,
 ) {
     let leadership = Leadership::<RT>::new(raft.server_metrics());
-    let mut tenure: Option<Office<RT>> = None;
-    let mut handed_over: Option<Office<RT>> = None;
+    let mut tenure: Option<Tenure<RT>> = None;
+    let mut handed_over: Option<Tenure<RT>> = None;
     while !stopped.load(Ordering::Acquire) {
-        TypeConfig::<RT>::sleep(limits::DISK_LOOK_INTERVAL).await;
+        TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
         let now = TypeConfig::<RT>::now();
         let Some(term) = leadership.my_term() else { continue };
         let since = tenure.filter(|tenure| tenure.term == term).map_or(now, |tenure| tenure.since);
-        tenure = Some(Office { term, since });
+        tenure = Some(Tenure { term, since });
         // After a transfer attempt this node proposes nothing more in that term.
         if handed_over.as_ref().is_some_and(|tried| tried.term == term) {
             continue;
         }
-        let may_hand_over = handed_over.as_ref().is_none_or(|tried| tried.since.elapsed() > limits::DISK_LOW_HAND_OVER_PAUSE);
+        let may_hand_over = handed_over.as_ref().is_none_or(|tried| tried.since.elapsed() > limits::DISK_LOW_TRANSFER_INTERVAL);
         // A new leader has not had a response from every voter yet.
         let is_new = since.elapsed() <= heard_within;
         let voters = voters(&raft.metrics().borrow_watched(), &disks, heard_within, is_new);
-        let verdict = judge(*raft.node_id(), &voters, may_hand_over);
-        say(&disks, term, verdict == Verdict::RefuseOrders, &voters);
-        let Verdict::HandOverTo(to) = verdict else { continue };
+        let verdict = decide(*raft.node_id(), &voters, may_hand_over);
+        publish_decision(&disks, term, verdict == LowDiskAction::RejectOrders, &voters);
+        let LowDiskAction::TransferLeadershipTo(to) = verdict else { continue };
         tracing::warn!(
             event = "disk_low_hand_over",
             term,
@@ -65,7 +65,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
             "leader is low on disk space: transferring leadership to a node with enough space"
         );
         metrics.disk_low_step_downs.add(1);
-        handed_over = Some(Office { term, since: now });
+        handed_over = Some(Tenure { term, since: now });
         if raft.trigger().transfer_leader(to).await.is_err() {
             return;
         }
@@ -73,15 +73,15 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
 }
 
 /// Publishes the decision for the next appends, and logs it if it changed.
-fn say(disks: &LowDisks, term: u64, refuses: bool, voters: &[Voter]) {
-    if !disks.told(term, refuses) {
+fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Voter]) {
+    if !disks.record_decision(term, refuses) {
         return;
     }
     let of = |pick: fn(&Voter) -> bool| {
         let picked: Vec<String> = voters.iter().filter(|voter| pick(voter)).map(|voter| voter.node_id.to_string()).collect();
         picked.join(",")
     };
-    let (low, silent) = (of(|voter| voter.is_low), of(|voter| !voter.is_heard));
+    let (low, silent) = (of(|voter| voter.is_low), of(|voter| !voter.is_reachable));
     match refuses {
         true => tracing::error!(
             event = "new_orders_refused",
@@ -97,18 +97,18 @@ fn say(disks: &LowDisks, term: u64, refuses: bool, voters: &[Voter]) {
 
 fn voters<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
-    disks: &LowDisks,
+    disks: &LowDiskState,
     heard_within: Duration,
     is_new: bool,
 ) -> Vec<Voter> {
     let next = metrics.last_log_index.map_or(0, |last| last + 1);
     let matched = |node_id| metrics.replication.as_ref()?.get(&node_id)?.as_ref().map(|matched| matched.index + 1);
     let voter = |node_id: u64| match node_id == metrics.id {
-        true => Voter { node_id, is_low: disks.is_local_low(), is_heard: true, lag: 0 },
+        true => Voter { node_id, is_low: disks.is_local_low(), is_reachable: true, lag: 0 },
         false => Voter {
             node_id,
-            is_low: disks.peer(node_id),
-            is_heard: is_new || has_answered(metrics, node_id, heard_within),
+            is_low: disks.is_peer_low(node_id),
+            is_reachable: is_new || has_recent_ack(metrics, node_id, heard_within),
             lag: next.saturating_sub(matched(node_id).unwrap_or(0)),
         },
     };

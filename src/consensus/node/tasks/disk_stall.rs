@@ -22,7 +22,7 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant, Raft};
 
-use crate::consensus::health::leadership::{Leadership, last_answer};
+use crate::consensus::health::leadership::{Leadership, last_ack};
 use crate::consensus::metrics::Metrics;
 use crate::consensus::raft::log_store::RaftLog;
 use crate::consensus::raft::state_machine::StateMachine;
@@ -41,16 +41,16 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     let (mut synced, mut applied) = (Progress::<RT>::default(), Progress::<RT>::default());
     let (mut leader_term, mut stepped_down_in) = (None, None);
     while !stopped.load(Ordering::Acquire) {
-        TypeConfig::<RT>::sleep(limits::DISK_LOOK_INTERVAL).await;
+        TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
         if leader_term != leadership.my_term() {
             leader_term = leadership.my_term();
             (synced, applied) = (Progress::default(), Progress::default());
         }
         // `|`, not `||`: both trackers must observe their progress on every pass.
-        let is_stalled = synced.is_stalled(log.appends_synced()) | applied.is_stalled(applied_of_committed(&ledger, &log));
+        let is_stalled = synced.is_stalled(log.appends_synced()) | applied.is_stalled(applied_and_committed(&ledger, &log));
         // At most once per term: openraft cannot undo a transfer within the term.
         let term = leader_term.filter(|term| is_stalled && stepped_down_in != Some(*term));
-        let Some((term, to)) = term.zip(furthest_other(&raft.metrics().borrow_watched(), |_| true)) else { continue };
+        let Some((term, to)) = term.zip(most_up_to_date_voter(&raft.metrics().borrow_watched(), |_| true)) else { continue };
         tracing::warn!(event = "disk_stalled", term, to, "disk stalled: leader is stepping down");
         metrics.disk_stall_step_downs.add(1);
         stepped_down_in = Some(term);
@@ -62,17 +62,17 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
 
 /// Returns the most up-to-date other voter that satisfies `may_lead`. A tie goes to the one that
 /// responded last, because the other may be dead.
-pub(crate) fn furthest_other<RT: AsyncRuntime>(
+pub(crate) fn most_up_to_date_voter<RT: AsyncRuntime>(
     metrics: &RaftMetrics<TypeConfig<RT>>,
     may_lead: impl Fn(u64) -> bool,
 ) -> Option<u64> {
     let replication = metrics.replication.as_ref()?;
     let others = metrics.membership_config.membership().voter_ids().filter(|voter| *voter != metrics.id && may_lead(*voter));
-    others.max_by_key(|voter| (replication.get(voter).copied().flatten(), last_answer(metrics, *voter)))
+    others.max_by_key(|voter| (replication.get(voter).copied().flatten(), last_ack(metrics, *voter)))
 }
 
 /// Returns the applied and the committed log index.
-fn applied_of_committed<L: LogStore, S: LedgerStore>(ledger: &S, log: &RaftLog<L>) -> (u64, u64) {
+fn applied_and_committed<L: LogStore, S: LedgerStore>(ledger: &S, log: &RaftLog<L>) -> (u64, u64) {
     let applied = ledger.meta().applied.map_or(0, |applied| applied.index);
     let (committed, _) = log.committed_and_last();
     // After a restart the ledger can be ahead of the log's saved commit position.

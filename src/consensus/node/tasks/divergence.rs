@@ -20,7 +20,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use parking_lot::{Mutex, MutexGuard};
 
-use super::disk_stall::furthest_other;
+use super::disk_stall::most_up_to_date_voter;
 use crate::consensus::node::Node;
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{Member, Membership, TypeConfig};
@@ -30,10 +30,10 @@ use crate::storage::{LedgerStore, LogStore, StateDigest};
 
 /// The divergence that this node has detected.
 #[derive(Debug, Default)]
-pub(crate) struct Ledgers(Mutex<Found>);
+pub(crate) struct DivergenceState(Mutex<Findings>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Found {
+struct Findings {
     /// Members whose ledger differs from the majority's, with the log index at which that was first
     /// seen.
     diverged: BTreeMap<u64, u64>,
@@ -41,13 +41,13 @@ struct Found {
     is_undecided: bool,
 }
 
-impl Ledgers {
-    fn lock(&self) -> MutexGuard<'_, Found> {
+impl DivergenceState {
+    fn lock(&self) -> MutexGuard<'_, Findings> {
         self.0.lock()
     }
 
     /// The log index at which the member's ledger was first seen to differ, if it does.
-    pub(crate) fn differs(&self, node_id: u64) -> Option<u64> {
+    pub(crate) fn diverged_at(&self, node_id: u64) -> Option<u64> {
         self.lock().diverged.get(&node_id).copied()
     }
 
@@ -60,20 +60,20 @@ impl Ledgers {
         self.lock().is_undecided
     }
 
-    fn take(&self, log_index: u64, membership: &Membership, held: &BTreeMap<u64, StateDigest>) {
+    fn record_round(&self, log_index: u64, membership: &Membership, held: &BTreeMap<u64, StateDigest>) {
         let mut found = self.lock();
         let before = found.clone();
-        found.take(log_index, &membership.voter_ids().collect(), held);
+        found.record_round(log_index, &membership.voter_ids().collect(), held);
         // A removed member will never respond again, so forget it.
         found.diverged.retain(|node_id, _| membership.get_node(node_id).is_some());
-        tell(&before, &found);
+        log_changes(&before, &found);
     }
 }
 
-impl Found {
+impl Findings {
     /// Records the members' digests at one log index. A member that did not respond keeps its
     /// previous state.
-    fn take(&mut self, log_index: u64, voters: &BTreeSet<u64>, held: &BTreeMap<u64, StateDigest>) {
+    fn record_round(&mut self, log_index: u64, voters: &BTreeSet<u64>, held: &BTreeMap<u64, StateDigest>) {
         let holders = |digest: &StateDigest| voters.iter().filter(|voter| held.get(voter) == Some(digest)).count();
         // Look for a digest shared by a majority of the voters.
         if let Some(right) = held.values().find(|digest| holders(digest) > voters.len() / 2) {
@@ -94,7 +94,7 @@ impl Found {
 }
 
 /// Logs one line for each change.
-fn tell(before: &Found, now: &Found) {
+fn log_changes(before: &Findings, now: &Findings) {
     for (member, log_index) in now.diverged.iter().filter(|(member, _)| !before.diverged.contains_key(member)) {
         tracing::error!(
             event = "ledger_differs",
@@ -125,11 +125,12 @@ where
     while !node.inner.stopped.load(Ordering::Acquire) {
         if TypeConfig::<RT>::now() >= next_round {
             next_round = TypeConfig::<RT>::now() + limits::DIGEST_INTERVAL;
-            compare(&node).await;
+            compare_digests(&node).await;
         }
         let term = node.leadership().my_term().filter(|term| node.ledger_differs() && handed_over_in != Some(*term));
-        let to =
-            furthest_other(&node.inner.raft.metrics().borrow_watched(), |voter| node.inner.ledgers.differs(voter).is_none());
+        let to = most_up_to_date_voter(&node.inner.raft.metrics().borrow_watched(), |voter| {
+            node.inner.divergence.diverged_at(voter).is_none()
+        });
         if let Some((term, to)) = term.zip(to) {
             tracing::warn!(event = "ledger_hand_over", term, to, "leader's ledger differs from the majority's: stepping down");
             // At most once per term: openraft cannot undo a transfer within the term.
@@ -138,12 +139,12 @@ where
                 return;
             }
         }
-        TypeConfig::<RT>::sleep(limits::DISK_LOOK_INTERVAL).await;
+        TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
     }
 }
 
 /// Runs one round: compares all members' digests at this node's applied index.
-async fn compare<RT, L, S, P>(node: &Node<RT, L, S, P>)
+async fn compare_digests<RT, L, S, P>(node: &Node<RT, L, S, P>)
 where
     RT: AsyncRuntime,
     L: LogStore,
@@ -155,17 +156,17 @@ where
     let Some(log_index) = own.applied.map(|applied| applied.index) else { return };
     let membership = node.inner.raft.server_metrics().borrow_watched().membership_config.membership().clone();
     let ask = |(node_id, member): (&u64, &Member)| {
-        let (node_id, link) = (*node_id, node.inner.links.to(*node_id, member));
+        let (node_id, link) = (*node_id, node.inner.links.get(*node_id, member));
         async move {
             // A member that lags, is down or runs an older version is skipped in this round.
-            let told = link.digest(DigestRequest { log_index }, limits::DIGEST_WITHIN).await.ok()?;
+            let told = link.digest(DigestRequest { log_index }, limits::DIGEST_TIMEOUT).await.ok()?;
             let digest = <[u8; 32]>::try_from(told.digest.as_ref()).ok()?;
             Some((node_id, StateDigest::from_bytes(digest)))
         }
     };
     let told = join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
     let held = told.into_iter().flatten().chain([(me, own.digest)]).collect();
-    node.inner.ledgers.take(log_index, &membership, &held);
+    node.inner.divergence.record_round(log_index, &membership, &held);
     if node.ledger_differs() {
         // Requests that are already admitted would be served from the diverged ledger.
         node.inner.proposer.abort_waiters();
@@ -179,14 +180,18 @@ mod tests {
 
     /// Runs a round in which voters 1, 2, … report one letter each as their digest. A space means
     /// no response.
-    fn round(found: &mut Found, log_index: u64, held: &str) {
+    fn round(found: &mut Findings, log_index: u64, held: &str) {
         let digest = |letter: char| StateDigest([u64::from(letter), 0, 0, 0]);
         let told = (1..).zip(held.chars()).filter(|(_, letter)| *letter != ' ');
-        found.take(log_index, &(1..).take(held.len()).collect(), &told.map(|(node, letter)| (node, digest(letter))).collect());
+        found.record_round(
+            log_index,
+            &(1..).take(held.len()).collect(),
+            &told.map(|(node, letter)| (node, digest(letter))).collect(),
+        );
     }
 
     fn after(rounds: &[&str]) -> (Vec<u64>, bool) {
-        let mut found = Found::default();
+        let mut found = Findings::default();
         (1..).zip(rounds).for_each(|(log_index, held)| round(&mut found, log_index, held));
         (found.diverged.into_keys().collect(), found.is_undecided)
     }
@@ -217,7 +222,7 @@ mod tests {
 
     #[test]
     fn reported_index_is_from_the_first_differing_round() {
-        let mut found = Found::default();
+        let mut found = Findings::default();
         (7..9).for_each(|log_index| round(&mut found, log_index, "aab"));
         assert_eq!(found.diverged, BTreeMap::from([(3, 7)]));
     }

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 
-use crate::consensus::health::cluster_clock::AgreedTime;
+use crate::consensus::health::cluster_clock::ClusterClock;
 use crate::consensus::proposer::Proposer;
-use crate::consensus::proposer::request::Sender;
+use crate::consensus::proposer::request::Origin;
 use crate::consensus::proposer::target::Target;
 use crate::consensus::types::TypeConfig;
 use crate::domain::{Command, LedgerTime, Outcome};
@@ -22,7 +22,7 @@ use crate::storage::LedgerStore;
 pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
     ledger: S,
     proposer: Arc<Proposer<RT, T>>,
-    time: Arc<AgreedTime<RT>>,
+    time: Arc<ClusterClock<RT>>,
     stopped: Arc<AtomicBool>,
 ) {
     while !stopped.load(Ordering::Acquire) {
@@ -30,7 +30,7 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
         while proposer.leads() && is_due(&ledger, time.now()).await {
             let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX };
             // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
-            match proposer.submit(vec![command], limits::EXPIRY_PROPOSE_WITHIN, Sender::Peer).await {
+            match proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await {
                 // The limit was reached, so more orders may be due.
                 Ok(submitted) if expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX => {}
                 Ok(_) => break,

@@ -19,8 +19,8 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::Proposer;
 use super::priority_queue::StreamOrder;
-use super::request::Sender;
-use super::target::{Attempt, Returned, Target};
+use super::request::Origin;
+use super::target::{Attempt, ReturnedCommands, Target};
 use crate::consensus::api::RetryReason;
 use crate::consensus::health::leadership::Leadership;
 use crate::consensus::metrics::Metrics;
@@ -28,7 +28,7 @@ use crate::consensus::types::{TypeConfig, vote};
 use crate::domain::{AccountId, Command, OrderId, Outcome, Place, Quantity, Reply, SeriesCode};
 
 pub(crate) type Config = TypeConfig<SimRuntime>;
-pub(crate) type Seen = RaftServerMetrics<Config>;
+pub(crate) type ServerMetrics = RaftServerMetrics<Config>;
 
 /// A timeout that only a hung request reaches.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
@@ -47,7 +47,7 @@ pub(crate) fn simulate(test: impl Future<Output = ()>) {
     SimRuntime::with_seed(0).block_on(test);
 }
 
-pub(crate) fn seen(leader: Option<u64>) -> Seen {
+pub(crate) fn server_metrics(leader: Option<u64>) -> ServerMetrics {
     RaftServerMetrics {
         id: ME,
         vote: vote(1, leader.unwrap_or(ME), leader.is_some()),
@@ -59,54 +59,54 @@ pub(crate) fn seen(leader: Option<u64>) -> Seen {
 }
 
 /// The scripted outcome of an attempt.
-pub(crate) enum End {
+pub(crate) enum ScriptedOutcome {
     Done(Outcome),
     NotDone,
     Overloaded,
     Unknown,
 }
 
-pub(crate) struct Told {
+pub(crate) struct SentBatch {
     pub(crate) commands: Vec<Command>,
     pub(crate) forwarded_within: Option<Duration>,
 }
 
 /// A target that reports each batch to the test and blocks until the test releases it.
-pub(crate) struct Scripted {
-    leadership: WatchReceiverOf<Config, Seen>,
-    ends: Mutex<VecDeque<End>>,
-    batches: mpsc::UnboundedSender<Told>,
+pub(crate) struct ScriptedTarget {
+    leadership: WatchReceiverOf<Config, ServerMetrics>,
+    ends: Mutex<VecDeque<ScriptedOutcome>>,
+    batches: mpsc::UnboundedSender<SentBatch>,
     release: Arc<Semaphore>,
     hears_a_majority: bool,
 }
 
-impl Scripted {
+impl ScriptedTarget {
     async fn attempt(&self, commands: &[Command], forwarded_within: Option<Duration>) -> Attempt {
-        self.batches.send(Told { commands: commands.to_vec(), forwarded_within }).expect("the test listens");
+        self.batches.send(SentBatch { commands: commands.to_vec(), forwarded_within }).expect("the test listens");
         self.release.acquire().await.expect("never closed").forget();
         match self.ends.lock().pop_front() {
-            Some(End::Done(outcome)) => {
+            Some(ScriptedOutcome::Done(outcome)) => {
                 let reply = Reply { place: Place { log_index: 1, offset: 0 }, replayed: false, outcome };
                 Attempt::Done { term: 1, replies: vec![reply; commands.len()] }
             }
-            Some(End::NotDone) => Attempt::NotDone(RetryReason::NoLeader),
-            Some(End::Overloaded) => Attempt::NotDone(RetryReason::Overloaded),
-            Some(End::Unknown) => Attempt::Unknown,
+            Some(ScriptedOutcome::NotDone) => Attempt::NotDone(RetryReason::NoLeader),
+            Some(ScriptedOutcome::Overloaded) => Attempt::NotDone(RetryReason::Overloaded),
+            Some(ScriptedOutcome::Unknown) => Attempt::Unknown,
             None => panic!("more attempts than scripted outcomes"),
         }
     }
 }
 
-impl Target<SimRuntime> for Scripted {
+impl Target<SimRuntime> for ScriptedTarget {
     fn leadership(&self) -> Leadership<SimRuntime> {
         Leadership::new(self.leadership.clone())
     }
 
-    fn hears_a_majority(&self) -> bool {
+    fn has_quorum_contact(&self) -> bool {
         self.hears_a_majority
     }
 
-    async fn propose(&self, _term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, Returned) {
+    async fn propose(&self, _term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, ReturnedCommands) {
         drop(sent);
         (self.attempt(&commands, None).await, Some(commands))
     }
@@ -116,23 +116,27 @@ impl Target<SimRuntime> for Scripted {
     }
 }
 
-pub(crate) struct Bench {
-    pub(crate) proposer: Arc<Proposer<SimRuntime, Scripted>>,
+pub(crate) struct Harness {
+    pub(crate) proposer: Arc<Proposer<SimRuntime, ScriptedTarget>>,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) batches: mpsc::UnboundedReceiver<Told>,
+    pub(crate) batches: mpsc::UnboundedReceiver<SentBatch>,
     pub(crate) reads: Arc<Semaphore>,
     pub(crate) release: Arc<Semaphore>,
-    pub(crate) leadership: WatchSenderOf<Config, Seen>,
+    pub(crate) leadership: WatchSenderOf<Config, ServerMetrics>,
 }
 
-pub(crate) type Submitting = SimJoinHandle<super::request::Answer>;
+pub(crate) type Submitting = SimJoinHandle<super::request::SubmitResult>;
 
-impl Bench {
-    pub(crate) fn new(leader: Option<u64>, ends: impl IntoIterator<Item = End>) -> Self {
+impl Harness {
+    pub(crate) fn new(leader: Option<u64>, ends: impl IntoIterator<Item = ScriptedOutcome>) -> Self {
         Self::with(1, true, leader, ends)
     }
 
-    pub(crate) fn where_leader_hears(hears_a_majority: bool, leader: Option<u64>, ends: impl IntoIterator<Item = End>) -> Self {
+    pub(crate) fn with_quorum_contact(
+        hears_a_majority: bool,
+        leader: Option<u64>,
+        ends: impl IntoIterator<Item = ScriptedOutcome>,
+    ) -> Self {
         Self::with(1, hears_a_majority, leader, ends)
     }
 
@@ -140,13 +144,13 @@ impl Bench {
         entries_in_flight_max: usize,
         hears_a_majority: bool,
         leader: Option<u64>,
-        ends: impl IntoIterator<Item = End>,
+        ends: impl IntoIterator<Item = ScriptedOutcome>,
     ) -> Self {
-        let (seen_by_others, leadership) = Config::watch_channel(seen(leader));
+        let (seen_by_others, leadership) = Config::watch_channel(server_metrics(leader));
         let (told, batches) = mpsc::unbounded_channel();
         let release = Arc::new(Semaphore::new(0));
         let ends = Mutex::new(ends.into_iter().collect());
-        let target = Scripted { leadership, ends, batches: told, release: release.clone(), hears_a_majority };
+        let target = ScriptedTarget { leadership, ends, batches: told, release: release.clone(), hears_a_majority };
         let metrics = Arc::<Metrics>::default();
         let reads = Arc::new(Semaphore::new(1));
         let proposer = Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);
@@ -159,7 +163,7 @@ impl Bench {
 
     pub(crate) fn submit_all(&self, commands: Vec<Command>, within: Duration, from_peer: bool) -> Submitting {
         let proposer = self.proposer.clone();
-        let sender = move || if from_peer { Sender::Peer } else { Sender::Caller };
+        let sender = move || if from_peer { Origin::Peer } else { Origin::Unary };
         Config::spawn(async move { proposer.submit(commands, within, sender()).await })
     }
 
@@ -172,7 +176,7 @@ impl Bench {
         let (proposer, stream) = (self.proposer.clone(), stream.clone());
         let (polled, was_polled) = oneshot::channel();
         let submitting = Config::spawn(async move {
-            let mut submitting = std::pin::pin!(proposer.submit(vec![command], within, Sender::Stream(&stream)));
+            let mut submitting = std::pin::pin!(proposer.submit(vec![command], within, Origin::Stream(&stream)));
             let answer = futures_util::poll!(&mut submitting);
             polled.send(()).expect("the test waits");
             assert!(answer.is_pending(), "{answer:?}");
@@ -182,15 +186,15 @@ impl Bench {
         submitting
     }
 
-    pub(crate) async fn told(&mut self) -> Vec<Command> {
+    pub(crate) async fn next_commands(&mut self) -> Vec<Command> {
         Config::timeout(LONG, self.batches.recv()).await.expect("something is proposed").expect("the proposer runs").commands
     }
 
-    pub(crate) async fn batch(&mut self) -> usize {
-        self.told().await.len()
+    pub(crate) async fn next_batch_len(&mut self) -> usize {
+        self.next_commands().await.len()
     }
 
-    pub(crate) async fn queued(&self, commands: u64) {
+    pub(crate) async fn wait_for_queue_depth(&self, commands: u64) {
         let polling = async {
             while self.metrics.queued_commands.get() != commands {
                 Config::sleep(TICK).await;
@@ -210,15 +214,15 @@ pub(crate) fn cancel_order() -> Command {
     Command::CancelOrder { order: OrderId::from_bytes([7; 16]) }
 }
 
-pub(crate) fn done() -> End {
-    End::Done(Outcome::OrderCancelled)
+pub(crate) fn done() -> ScriptedOutcome {
+    ScriptedOutcome::Done(Outcome::OrderCancelled)
 }
 
-pub(crate) async fn answer(submitting: Submitting) -> super::request::Answer {
+pub(crate) async fn answer(submitting: Submitting) -> super::request::SubmitResult {
     Config::timeout(LONG / 2, submitting).await.expect("it is answered").expect("nothing panics")
 }
 
-pub(crate) fn assert_unanswered(calls: impl IntoIterator<Item = Submitting>) {
+pub(crate) fn assert_pending(calls: impl IntoIterator<Item = Submitting>) {
     for call in calls {
         let answer = call.now_or_never();
         assert!(answer.is_none(), "{answer:?}");

@@ -3,10 +3,10 @@
 use openraft::type_config::TypeConfigExt;
 
 use super::{
-    Bench, CONFIRMATION, Config, End, LONG, ME, OTHER, SHORT, answer, assert_unanswered, cancel_order, done, place_order,
-    simulate,
+    CONFIRMATION, Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending, cancel_order, done,
+    place_order, simulate,
 };
-use crate::consensus::admission::Class;
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::api::{RetryReason, SubmitError};
 use crate::consensus::proposer::priority_queue::StreamOrder;
 use crate::limits;
@@ -14,30 +14,30 @@ use crate::limits;
 #[test]
 fn classes_are_shed_from_lowest_to_highest_priority() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), []);
+        let mut harness = Harness::new(Some(ME), []);
         let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(harness.batch().await, 1, "the only in-flight slot is taken by a stalled entry");
+        assert_eq!(harness.next_batch_len().await, 1, "the only in-flight slot is taken by a stalled entry");
         let one_of = |class| match class {
-            Class::Confirmation => vec![CONFIRMATION],
-            Class::Stamping => vec![cancel_order()],
-            Class::NewOrder => vec![place_order()],
-            Class::Batch => vec![place_order(), cancel_order()],
+            PriorityClass::Confirmation => vec![CONFIRMATION],
+            PriorityClass::Stamping => vec![cancel_order()],
+            PriorityClass::NewOrder => vec![place_order()],
+            PriorityClass::Batch => vec![place_order(), cancel_order()],
         };
         let mut queued = 0;
-        for full in Class::ALL.into_iter().rev() {
+        for full in PriorityClass::ALL.into_iter().rev() {
             let fill = full.queue_commands_max() - queued;
             waiting.push(harness.submit_all(vec![CONFIRMATION; fill], LONG, false));
             queued += fill;
-            harness.queued(queued as u64).await;
-            for class in Class::ALL.into_iter().filter(|class| *class >= full) {
+            harness.wait_for_queue_depth(queued as u64).await;
+            for class in PriorityClass::ALL.into_iter().filter(|class| *class >= full) {
                 assert_eq!(answer(harness.submit_all(one_of(class), LONG, false)).await, Err(OVERLOADED), "{class:?}");
                 assert!(harness.metrics.shed.of(class).get() > 0);
             }
-            for class in Class::ALL.into_iter().filter(|class| *class < full) {
+            for class in PriorityClass::ALL.into_iter().filter(|class| *class < full) {
                 assert_eq!(harness.metrics.shed.of(class).get(), 0, "{class:?} is admitted while {full:?} is shed");
             }
         }
-        assert_unanswered(waiting);
+        assert_pending(waiting);
     });
 }
 
@@ -46,12 +46,12 @@ const OVERLOADED: SubmitError = SubmitError::Retry { leader: Some(ME), reason: R
 #[test]
 fn mixed_or_forwarded_orders_cannot_use_the_capacity_reserved_for_payments() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), []);
+        let mut harness = Harness::new(Some(ME), []);
         let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(harness.batch().await, 1, "the only in-flight slot is taken by a stalled entry");
+        assert_eq!(harness.next_batch_len().await, 1, "the only in-flight slot is taken by a stalled entry");
         let full = limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
         waiting.push(harness.submit_all(vec![CONFIRMATION; full], LONG, false));
-        harness.queued(full as u64).await;
+        harness.wait_for_queue_depth(full as u64).await;
         let mut mixed = vec![place_order(); 999];
         mixed.push(CONFIRMATION);
         for from_peer in [false, true] {
@@ -59,32 +59,32 @@ fn mixed_or_forwarded_orders_cannot_use_the_capacity_reserved_for_payments() {
             assert_eq!(answer(harness.submit_all(vec![place_order(); 2], LONG, from_peer)).await, Err(OVERLOADED));
         }
         waiting.extend([false, true].map(|from_peer| harness.submit_all(vec![CONFIRMATION; 1_000], LONG, from_peer)));
-        harness.queued(full as u64 + 2_000).await;
-        assert_eq!(harness.metrics.shed.of(Class::Confirmation).get(), 0);
-        assert_unanswered(waiting);
+        harness.wait_for_queue_depth(full as u64 + 2_000).await;
+        assert_eq!(harness.metrics.shed.of(PriorityClass::Confirmation).get(), 0);
+        assert_pending(waiting);
     });
 }
 
 #[test]
 fn admission_does_not_depend_on_request_size() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), []);
+        let mut harness = Harness::new(Some(ME), []);
         let stalled = harness.submit(LONG);
-        assert_eq!(harness.batch().await, 1);
+        assert_eq!(harness.next_batch_len().await, 1);
         let nearly = limits::QUEUE_COMMANDS_MAX - 1;
         let waiting = [harness.submit_all(vec![CONFIRMATION; nearly], LONG, false)];
-        harness.queued(nearly as u64).await;
+        harness.wait_for_queue_depth(nearly as u64).await;
         let large = harness.submit_all(vec![CONFIRMATION; limits::BATCH_COMMANDS_MAX], LONG, false);
-        harness.queued((nearly + limits::BATCH_COMMANDS_MAX) as u64).await;
+        harness.wait_for_queue_depth((nearly + limits::BATCH_COMMANDS_MAX) as u64).await;
         assert_eq!(answer(harness.submit(LONG)).await, Err(OVERLOADED), "the queue is now full");
-        assert_unanswered(waiting.into_iter().chain([large, stalled]));
+        assert_pending(waiting.into_iter().chain([large, stalled]));
     });
 }
 
 #[test]
 fn new_orders_are_shed_while_reads_are() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), [done(), done(), done()]);
+        let mut harness = Harness::new(Some(ME), [done(), done(), done()]);
         let read = harness.reads.clone().try_acquire_owned().expect("one permit is free");
         for commands in [vec![place_order()], vec![place_order(); 2]] {
             assert_eq!(answer(harness.submit_all(commands, LONG, false)).await, Err(OVERLOADED));
@@ -92,7 +92,7 @@ fn new_orders_are_shed_while_reads_are() {
         harness.release.add_permits(3);
         for commands in [vec![CONFIRMATION], vec![cancel_order()]] {
             assert!(answer(harness.submit_all(commands, LONG, false)).await.is_ok());
-            harness.batch().await;
+            harness.next_batch_len().await;
         }
         drop(read);
         assert!(answer(harness.submit_all(vec![place_order()], LONG, false)).await.is_ok());
@@ -102,18 +102,18 @@ fn new_orders_are_shed_while_reads_are() {
 #[test]
 fn requests_are_proposed_in_priority_order() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), [done(), done(), done()]);
+        let mut harness = Harness::new(Some(ME), [done(), done(), done()]);
         let mut waiting = vec![harness.submit(LONG)];
-        harness.batch().await;
+        harness.next_batch_len().await;
         let mut queued = 0;
         for commands in [vec![place_order(); 998], vec![place_order()], vec![cancel_order()], vec![CONFIRMATION]] {
             queued += commands.len() as u64;
             waiting.push(harness.submit_all(commands, LONG, false));
-            harness.queued(queued).await;
+            harness.wait_for_queue_depth(queued).await;
         }
         harness.release.add_permits(3);
-        assert_eq!(harness.told().await, [CONFIRMATION, cancel_order(), place_order()], "998 more do not fit");
-        assert_eq!(harness.batch().await, 998);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION, cancel_order(), place_order()], "998 more do not fit");
+        assert_eq!(harness.next_batch_len().await, 998);
         for submitting in waiting {
             assert!(answer(submitting).await.is_ok());
         }
@@ -123,18 +123,23 @@ fn requests_are_proposed_in_priority_order() {
 #[test]
 fn failed_stream_batches_are_retried_in_order() {
     simulate(async {
-        let mut harness = Bench::with(2, true, Some(ME), [End::NotDone, End::NotDone, done(), done()]);
+        let mut harness =
+            Harness::with(2, true, Some(ME), [ScriptedOutcome::NotDone, ScriptedOutcome::NotDone, done(), done()]);
         let stream = StreamOrder::default();
         let order = harness.submit_on(&stream, place_order()).await;
-        assert_eq!(harness.told().await, [place_order()]);
+        assert_eq!(harness.next_commands().await, [place_order()]);
         let payment = harness.submit_on(&stream, CONFIRMATION).await;
-        assert_eq!(harness.told().await, [CONFIRMATION], "pipelined in order");
+        assert_eq!(harness.next_commands().await, [CONFIRMATION], "pipelined in order");
         harness.release.add_permits(1);
-        harness.queued(1).await;
+        harness.wait_for_queue_depth(1).await;
         let alone = harness.submit_all(vec![cancel_order()], LONG, false);
-        assert_eq!(harness.told().await, [cancel_order()], "the order waits for its payment and blocks no other request");
+        assert_eq!(
+            harness.next_commands().await,
+            [cancel_order()],
+            "the order waits for its payment and blocks no other request"
+        );
         harness.release.add_permits(3);
-        assert_eq!(harness.told().await, [place_order(), CONFIRMATION]);
+        assert_eq!(harness.next_commands().await, [place_order(), CONFIRMATION]);
         for submitting in [order, payment, alone] {
             assert!(answer(submitting).await.is_ok());
         }
@@ -144,15 +149,15 @@ fn failed_stream_batches_are_retried_in_order() {
 #[test]
 fn forwarded_stream_batches_stay_in_order_and_block_no_other_request() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), [done(), done(), done()]);
+        let mut harness = Harness::new(Some(OTHER), [done(), done(), done()]);
         let stream = StreamOrder::default();
         let order = harness.submit_on(&stream, place_order()).await;
-        assert_eq!(harness.told().await, [place_order()]);
+        assert_eq!(harness.next_commands().await, [place_order()]);
         let payment = harness.submit_on(&stream, CONFIRMATION).await;
         let alone = harness.submit_all(vec![cancel_order()], LONG, false);
-        assert_eq!(harness.told().await, [cancel_order()], "the payment waits for its order's answer");
+        assert_eq!(harness.next_commands().await, [cancel_order()], "the payment waits for its order's answer");
         harness.release.add_permits(3);
-        assert_eq!(harness.told().await, [CONFIRMATION]);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION]);
         for submitting in [order, payment, alone] {
             assert!(answer(submitting).await.is_ok());
         }
@@ -162,74 +167,77 @@ fn forwarded_stream_batches_stay_in_order_and_block_no_other_request() {
 #[test]
 fn stream_with_a_batch_in_flight_does_not_block_another_stream() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), []);
+        let mut harness = Harness::new(Some(OTHER), []);
         let (portal, gateway) = (StreamOrder::default(), StreamOrder::default());
         let mut waiting = vec![harness.submit_on(&portal, place_order()).await];
-        assert_eq!(harness.told().await, [place_order()]);
+        assert_eq!(harness.next_commands().await, [place_order()]);
         waiting.push(harness.submit_on(&portal, place_order()).await);
         waiting.push(harness.submit_on(&gateway, CONFIRMATION).await);
-        assert_eq!(harness.told().await, [CONFIRMATION], "and the portal's next order waits");
+        assert_eq!(harness.next_commands().await, [CONFIRMATION], "and the portal's next order waits");
         assert_eq!(harness.metrics.queued_commands.get(), 1);
-        assert_unanswered(waiting);
+        assert_pending(waiting);
     });
 }
 
 #[test]
 fn payment_overtakes_a_blocked_stream_in_the_same_lane() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), []);
+        let mut harness = Harness::new(Some(OTHER), []);
         let gateways = [StreamOrder::default(), StreamOrder::default()];
         let mut waiting = vec![harness.submit_on(&gateways[0], CONFIRMATION).await];
-        assert_eq!(harness.told().await, [CONFIRMATION]);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION]);
         for gateway in &gateways {
             waiting.push(harness.submit_on(gateway, CONFIRMATION).await);
         }
-        assert_eq!(harness.told().await, [CONFIRMATION]);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION]);
         assert_eq!(harness.metrics.queued_commands.get(), 1, "the first gateway's second");
-        assert_unanswered(waiting);
+        assert_pending(waiting);
     });
 }
 
 #[test]
 fn stream_resumes_when_its_blocking_batch_expires() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), [End::Unknown]);
+        let mut harness = Harness::new(Some(OTHER), [ScriptedOutcome::Unknown]);
         let stream = StreamOrder::default();
         let payment = harness.submit_on_within(&stream, CONFIRMATION, SHORT).await;
-        assert_eq!(harness.told().await, [CONFIRMATION]);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION]);
         let order = harness.submit_on(&stream, place_order()).await;
         assert!(answer(payment).await.is_err(), "its caller is gone");
         harness.release.add_permits(1);
-        assert_eq!(Config::timeout(LONG / 2, harness.told()).await.expect("nothing else wakes it"), [place_order()]);
-        assert_unanswered([order]);
+        assert_eq!(Config::timeout(LONG / 2, harness.next_commands()).await.expect("nothing else wakes it"), [place_order()]);
+        assert_pending([order]);
     });
 }
 
 #[test]
 fn forwarded_orders_do_not_block_payments() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), []);
+        let mut harness = Harness::new(Some(OTHER), []);
         let mut waiting = Vec::new();
         for _ in 0..limits::FORWARDS_IN_FLIGHT_MAX {
             waiting.push(harness.submit_all(vec![place_order()], LONG, false));
-            assert_eq!(harness.told().await, [place_order()]);
+            assert_eq!(harness.next_commands().await, [place_order()]);
         }
         waiting.push(harness.submit_all(vec![place_order()], LONG, false));
-        harness.queued(1).await;
+        harness.wait_for_queue_depth(1).await;
         waiting.push(harness.submit(LONG));
-        assert_eq!(harness.told().await, [CONFIRMATION], "sent alone: the leader limits each class separately");
-        assert_unanswered(waiting);
+        assert_eq!(harness.next_commands().await, [CONFIRMATION], "sent alone: the leader limits each class separately");
+        assert_pending(waiting);
     });
 }
 
 #[test]
 fn batch_shed_by_the_leader_is_rejected_without_a_retry() {
     simulate(async {
-        let harness = Bench::new(Some(OTHER), [End::Overloaded, End::Unknown, End::Overloaded, done()]);
+        let harness = Harness::new(
+            Some(OTHER),
+            [ScriptedOutcome::Overloaded, ScriptedOutcome::Unknown, ScriptedOutcome::Overloaded, done()],
+        );
         harness.release.add_permits(1);
         let overloaded = SubmitError::Retry { leader: Some(OTHER), reason: RetryReason::Overloaded };
         assert_eq!(answer(harness.submit_all(vec![place_order()], LONG, false)).await, Err(overloaded));
-        assert_eq!(harness.metrics.shed.of(Class::NewOrder).get(), 1);
+        assert_eq!(harness.metrics.shed.of(PriorityClass::NewOrder).get(), 1);
         harness.release.add_permits(3);
         assert!(answer(harness.submit(LONG)).await.is_ok(), "a request that may have taken effect is retried");
     });

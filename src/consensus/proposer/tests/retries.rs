@@ -3,8 +3,8 @@
 use openraft::async_runtime::watch::WatchSender as _;
 use openraft::type_config::TypeConfigExt;
 
-use super::{Bench, Config, End, LONG, ME, OTHER, SHORT, answer, assert_unanswered, seen, simulate};
-use crate::consensus::admission::Class;
+use super::{Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending, server_metrics, simulate};
+use crate::consensus::admission::PriorityClass;
 use crate::consensus::api::{RetryReason, SubmitError, UnknownReason};
 use crate::domain::{Outcome, Refusal};
 use crate::limits;
@@ -12,13 +12,16 @@ use crate::limits;
 #[test]
 fn concurrent_requests_share_one_entry() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), [End::Done(Outcome::OrderCancelled), End::Done(Outcome::OrderCancelled)]);
+        let mut harness = Harness::new(
+            Some(ME),
+            [ScriptedOutcome::Done(Outcome::OrderCancelled), ScriptedOutcome::Done(Outcome::OrderCancelled)],
+        );
         let first = harness.submit(LONG);
-        assert_eq!(harness.batch().await, 1, "a lone request is proposed at once");
+        assert_eq!(harness.next_batch_len().await, 1, "a lone request is proposed at once");
         let others: Vec<_> = (0..5).map(|_| harness.submit(LONG)).collect();
-        harness.queued(5).await;
+        harness.wait_for_queue_depth(5).await;
         harness.release.add_permits(2);
-        assert_eq!(harness.batch().await, 5);
+        assert_eq!(harness.next_batch_len().await, 5);
         for submitting in others.into_iter().chain([first]) {
             assert_eq!(answer(submitting).await.expect("done").replies.len(), 1);
         }
@@ -29,9 +32,9 @@ fn concurrent_requests_share_one_entry() {
 #[test]
 fn request_requeued_after_stop_fails() {
     simulate(async {
-        let mut harness = Bench::new(Some(ME), [End::NotDone]);
+        let mut harness = Harness::new(Some(ME), [ScriptedOutcome::NotDone]);
         let submitting = harness.submit(LONG);
-        harness.batch().await;
+        harness.next_batch_len().await;
         harness.proposer.stop("the end");
         harness.release.add_permits(1);
         assert_eq!(answer(submitting).await, Err(SubmitError::Stopped("the end".into())));
@@ -58,18 +61,19 @@ fn transient_refusal_after_an_unknown_attempt_is_unknown() {
             (Refusal::OrderExhausted, false),
             (Refusal::RefundAmountWrong, false),
         ] {
-            let refused = || End::Done(Outcome::Refused(refusal));
-            let once = Bench::new(Some(ME), [refused()]);
+            let refused = || ScriptedOutcome::Done(Outcome::Refused(refusal));
+            let once = Harness::new(Some(ME), [refused()]);
             once.release.add_permits(1);
             assert!(answer(once.submit(LONG)).await.is_ok(), "{refusal} is final after a single attempt");
-            let twice = Bench::new(Some(ME), [End::Unknown, refused()]);
+            let twice = Harness::new(Some(ME), [ScriptedOutcome::Unknown, refused()]);
             twice.release.add_permits(2);
             let answered = answer(twice.submit(LONG)).await;
             let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::LeaderChanged };
             assert_eq!(answered.as_ref().err(), may_change.then_some(&unknown), "{refusal}");
             assert_eq!(twice.metrics.batches_repeated.get(), 1);
         }
-        let not_done = Bench::new(Some(ME), [End::NotDone, End::Done(Outcome::Refused(Refusal::OrderUnknown))]);
+        let not_done =
+            Harness::new(Some(ME), [ScriptedOutcome::NotDone, ScriptedOutcome::Done(Outcome::Refused(Refusal::OrderUnknown))]);
         not_done.release.add_permits(2);
         assert!(answer(not_done.submit(LONG)).await.is_ok(), "the first attempt had no effect");
         assert_eq!(not_done.metrics.batches_repeated.get(), 0, "its outcome was known");
@@ -79,26 +83,26 @@ fn transient_refusal_after_an_unknown_attempt_is_unknown() {
 #[test]
 fn expired_request_is_removed_from_behind_a_waiting_one() {
     simulate(async {
-        let harness = Bench::new(None, []);
+        let harness = Harness::new(None, []);
         let patient = harness.submit(LONG);
-        harness.queued(1).await;
+        harness.wait_for_queue_depth(1).await;
         let retry = Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
         assert_eq!(answer(harness.submit(SHORT)).await, retry);
         assert_eq!(harness.metrics.queued_commands.get(), 1);
-        assert_unanswered([patient]);
+        assert_pending([patient]);
     });
 }
 
 #[test]
 fn stalled_leader_is_reported_as_not_in_time_rather_than_no_leader() {
     simulate(async {
-        let harness = Bench::new(Some(ME), []);
+        let harness = Harness::new(Some(ME), []);
         let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::Deadline };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(unknown), "it is in flight");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(waits), "the only in-flight slot is taken");
-        assert_eq!(harness.metrics.not_in_time.of(Class::Confirmation).get(), 1);
-        harness.leadership.send(seen(None)).expect("the proposer looks");
+        assert_eq!(harness.metrics.not_in_time.of(PriorityClass::Confirmation).get(), 1);
+        harness.leadership.send(server_metrics(None)).expect("the proposer looks");
         let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(no_leader));
     });
@@ -108,30 +112,30 @@ fn stalled_leader_is_reported_as_not_in_time_rather_than_no_leader() {
 fn leader_without_quorum_reports_no_leader_and_no_hint() {
     simulate(async {
         let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
-        let mut stuck = Bench::where_leader_hears(false, Some(ME), []);
+        let mut stuck = Harness::with_quorum_contact(false, Some(ME), []);
         let in_flight = stuck.submit(LONG);
-        assert_eq!(stuck.batch().await, 1);
+        assert_eq!(stuck.next_batch_len().await, 1);
         assert_eq!(
             answer(stuck.submit(SHORT)).await,
             Err(no_leader.clone()),
             "it waits behind an entry that cannot be committed"
         );
-        assert_unanswered([in_flight]);
+        assert_pending([in_flight]);
 
         // openraft rejects a leader's proposals once its lease has expired. Check that on the
         // leader and on a follower.
         for (leader, limit) in [(ME, 1), (OTHER, limits::FORWARDS_IN_FLIGHT_MAX)] {
-            let mut refuses = Bench::new(Some(leader), [End::NotDone]);
+            let mut refuses = Harness::new(Some(leader), [ScriptedOutcome::NotDone]);
             refuses.release.add_permits(1);
             let mut waiting = vec![refuses.submit(LONG)];
-            assert_eq!(refuses.batch().await, 1, "this attempt is rejected");
+            assert_eq!(refuses.next_batch_len().await, 1, "this attempt is rejected");
             while waiting.len() <= limit {
-                assert_eq!(refuses.batch().await, 1);
+                assert_eq!(refuses.next_batch_len().await, 1);
                 waiting.push(refuses.submit(LONG));
             }
-            refuses.queued(1).await;
+            refuses.wait_for_queue_depth(1).await;
             assert_eq!(answer(refuses.submit(SHORT)).await, Err(no_leader.clone()), "leader {leader}");
-            assert_unanswered(waiting);
+            assert_pending(waiting);
         }
     });
 }
@@ -139,22 +143,22 @@ fn leader_without_quorum_reports_no_leader_and_no_hint() {
 #[test]
 fn failure_under_an_earlier_leader_is_not_reported() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), [End::NotDone]);
+        let mut harness = Harness::new(Some(OTHER), [ScriptedOutcome::NotDone]);
         let waiting = harness.submit(LONG);
-        harness.batch().await;
-        harness.leadership.send(seen(Some(ME))).expect("the proposer looks");
+        harness.next_batch_len().await;
+        harness.leadership.send(server_metrics(Some(ME))).expect("the proposer looks");
         harness.release.add_permits(1);
-        assert_eq!(harness.batch().await, 1, "it is proposed again, and stalls");
+        assert_eq!(harness.next_batch_len().await, 1, "it is proposed again, and stalls");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(waits));
-        assert_unanswered([waiting]);
+        assert_pending([waiting]);
     });
 }
 
 #[test]
 fn forward_timeout_doubles_when_the_leader_gives_up_first() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), [End::Unknown]);
+        let mut harness = Harness::new(Some(OTHER), [ScriptedOutcome::Unknown]);
         let submitting = harness.submit(LONG);
         let first = harness.batches.recv().await.expect("it is sent").forwarded_within.expect("to the leader");
         // The leader gives up slightly before the follower's timeout.
@@ -162,17 +166,17 @@ fn forward_timeout_doubles_when_the_leader_gives_up_first() {
         harness.release.add_permits(1);
         let second = harness.batches.recv().await.expect("it is sent again").forwarded_within;
         assert_eq!(second, Some(first * 2));
-        assert_unanswered([submitting]);
+        assert_pending([submitting]);
     });
 }
 
 #[test]
 fn forward_timeout_is_shorter_than_the_request_deadline() {
     simulate(async {
-        let mut harness = Bench::new(Some(OTHER), []);
+        let mut harness = Harness::new(Some(OTHER), []);
         let submitting = harness.submit(LONG);
         let within = harness.batches.recv().await.expect("it is sent").forwarded_within;
-        assert!(within.is_some_and(|within| within <= limits::FORWARD_ANSWER_WITHIN), "{within:?}");
-        assert_unanswered([submitting]);
+        assert!(within.is_some_and(|within| within <= limits::FORWARD_TIMEOUT_MIN), "{within:?}");
+        assert_pending([submitting]);
     });
 }

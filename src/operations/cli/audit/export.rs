@@ -12,16 +12,16 @@ use super::super::Global;
 use super::super::connection::Call;
 use super::super::exit::{Code, Failure};
 use super::super::output;
-use super::line::{line_of, record_of};
+use super::line::{parse_record, render_line};
 use super::progress::Progress;
 use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
 use crate::storage::LogPosition;
-use crate::storage::audit::{AuditName, Chain};
+use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::decode_audit_record;
 
-const KEEP: &str = "preserve the file and every node's data, and investigate who changed what";
+const PRESERVE_EVIDENCE: &str = "preserve the file and every node's data, and investigate who changed what";
 
 pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), Failure> {
     let io =
@@ -31,28 +31,28 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
         let message = format!("{} is being written by another process", path.display());
         Failure::new(Code::Failed, message, "wait for that process to finish, or specify another file")
     })?;
-    let (last, mut chain, first, end) = match resume(&mut file).map_err(io)? {
+    let (last, mut chain, first, end) = match find_resume_point(&mut file).map_err(io)? {
         // Fetch the last record again: if the node's copy differs, the file has another history.
-        Resumed::At { position, head, end } => (Some(head), Chain::behind(position, head), position.index, end),
-        Resumed::Empty if from == 0 => (None, Chain::from_genesis(), 0, 0),
-        Resumed::Empty => (None, Chain::from_anywhere(), from, 0),
-        Resumed::Damaged => {
+        ResumePoint::At { position, head, end } => (Some(head), Chain::behind(position, head), position.index, end),
+        ResumePoint::Empty if from == 0 => (None, Chain::from_genesis(), 0, 0),
+        ResumePoint::Empty => (None, Chain::from_anywhere(), from, 0),
+        ResumePoint::Invalid => {
             let message = format!("{} does not end with a valid audit line", path.display());
             return Err(Failure::new(Code::VerificationFailed, message, "check the file with `stampede audit verify`"));
         }
     };
     let (mut lines, mut written) = (BufWriter::new(file), 0_u64);
     let mut is_known = false;
-    let ended = records_from(global, first, |record| {
+    let ended = stream_records(global, first, |record| {
         if let Some(last) = last.filter(|_| !std::mem::replace(&mut is_known, true)) {
-            return if AuditName::of(record) == last {
+            return if AuditHash::of(record) == last {
                 Ok(())
             } else {
-                Err(foreign(&"the file's last record differs from the node's"))
+                Err(history_mismatch(&"the file's last record differs from the node's"))
             };
         }
-        chain.follow(record).map_err(|error| foreign(&error))?;
-        let line = line_of(record).map_err(|error| foreign(&error))?;
+        chain.follow(record).map_err(|error| history_mismatch(&error))?;
+        let line = render_line(record).map_err(|error| history_mismatch(&error))?;
         if written == 0 {
             // This is the first change to the file: drop a truncated last line.
             lines.get_mut().set_len(end).and_then(|()| lines.get_mut().seek(SeekFrom::Start(end))).map_err(io)?;
@@ -67,7 +67,7 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
     file.sync_all().map_err(io)?;
     ended?;
     if last.is_some() && !is_known {
-        return Err(foreign(&"the node's history ends before the file's last record"));
+        return Err(history_mismatch(&"the node's history ends before the file's last record"));
     }
     output::print_record(
         global.output,
@@ -80,14 +80,14 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
     Ok(())
 }
 
-fn foreign(error: &dyn std::fmt::Display) -> Failure {
+fn history_mismatch(error: &dyn std::fmt::Display) -> Failure {
     let message = format!("the node's records do not continue the file: {error}");
-    Failure::new(Code::VerificationFailed, message, KEEP)
+    Failure::new(Code::VerificationFailed, message, PRESERVE_EVIDENCE)
 }
 
 /// Passes every record from `first` on to `take`, in order, up to what the cluster had applied at
 /// the time of the request. If the stream breaks after making progress, it resumes at any node.
-pub(in super::super) async fn records_from(
+pub(in super::super) async fn stream_records(
     global: &Global,
     first: u64,
     mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
@@ -103,10 +103,10 @@ pub(in super::super) async fn records_from(
         let mut records =
             global.admins().call(&call, async |to| Client::new(to.channel()).export_audit(to.request(request)).await).await?;
         let before = next;
-        match take_all(global, &mut records, &mut next, &progress, &mut take).await? {
-            Ended::Whole => break,
-            Ended::BrokenOff(_) if next > before => {}
-            Ended::BrokenOff(told) => {
+        match consume_stream(global, &mut records, &mut next, &progress, &mut take).await? {
+            StreamEnd::Complete => break,
+            StreamEnd::Interrupted(_) if next > before => {}
+            StreamEnd::Interrupted(told) => {
                 let message = format!("exporting the audit records: interrupted at log index {next}: {told}");
                 return Err(Failure::new(Code::TimedOut, message, "run the command again: it resumes where it stopped"));
             }
@@ -116,18 +116,18 @@ pub(in super::super) async fn records_from(
     Ok(())
 }
 
-enum Ended {
-    Whole,
-    BrokenOff(String),
+enum StreamEnd {
+    Complete,
+    Interrupted(String),
 }
 
-async fn take_all(
+async fn consume_stream(
     global: &Global,
     records: &mut Streaming<ExportAuditResponse>,
     next: &mut u64,
     progress: &Progress,
     take: &mut impl FnMut(&[u8]) -> Result<(), Failure>,
-) -> Result<Ended, Failure> {
+) -> Result<StreamEnd, Failure> {
     loop {
         match timeout(global.timeout, records.message()).await {
             Ok(Ok(Some(answer))) => {
@@ -135,29 +135,29 @@ async fn take_all(
                 *next = answer.log_index + 1;
                 progress.advance(1);
             }
-            Ok(Ok(None)) => return Ok(Ended::Whole),
-            Ok(Err(status)) => return Ok(Ended::BrokenOff(status.message().to_owned())),
-            Err(_) => return Ok(Ended::BrokenOff(format!("no data received for {:?}", global.timeout))),
+            Ok(Ok(None)) => return Ok(StreamEnd::Complete),
+            Ok(Err(status)) => return Ok(StreamEnd::Interrupted(status.message().to_owned())),
+            Err(_) => return Ok(StreamEnd::Interrupted(format!("no data received for {:?}", global.timeout))),
         }
     }
 }
 
-enum Resumed {
+enum ResumePoint {
     Empty,
     /// The last complete line ends at byte `end`. Only a truncated line may follow it.
     At {
         position: LogPosition,
-        head: AuditName,
+        head: AuditHash,
         end: u64,
     },
-    Damaged,
+    Invalid,
 }
 
 /// Prefix of every line.
-const LINE: &[u8] = b"{\"commands\":[";
+const LINE_PREFIX: &[u8] = b"{\"commands\":[";
 
 /// Finds the point at which to resume. It does not modify the file, which may be unrelated.
-fn resume(file: &mut File) -> std::io::Result<Resumed> {
+fn find_resume_point(file: &mut File) -> std::io::Result<ResumePoint> {
     let length = file.metadata()?.len();
     let tail_begins = length.saturating_sub(limits::AUDIT_LINE_BYTES_MAX);
     file.seek(SeekFrom::Start(tail_begins))?;
@@ -165,15 +165,15 @@ fn resume(file: &mut File) -> std::io::Result<Resumed> {
     file.read_to_end(&mut tail)?;
     let Some(end) = tail.iter().rposition(|byte| *byte == b'\n') else {
         // The file is empty, or holds only the start of a first line.
-        let common = tail.len().min(LINE.len());
-        let is_first_line = tail_begins == 0 && tail[..common] == LINE[..common];
-        return Ok(if is_first_line { Resumed::Empty } else { Resumed::Damaged });
+        let common = tail.len().min(LINE_PREFIX.len());
+        let is_first_line = tail_begins == 0 && tail[..common] == LINE_PREFIX[..common];
+        return Ok(if is_first_line { ResumePoint::Empty } else { ResumePoint::Invalid });
     };
     let begin = tail[..end].iter().rposition(|byte| *byte == b'\n').map_or(0, |before| before + 1);
     let line = String::from_utf8_lossy(&tail[begin..end]);
-    let Ok(record) = record_of(&line) else { return Ok(Resumed::Damaged) };
-    let Ok(decoded) = decode_audit_record(&record) else { return Ok(Resumed::Damaged) };
-    Ok(Resumed::At { position: decoded.position, head: AuditName::of(&record), end: tail_begins + end as u64 + 1 })
+    let Ok(record) = parse_record(&line) else { return Ok(ResumePoint::Invalid) };
+    let Ok(decoded) = decode_audit_record(&record) else { return Ok(ResumePoint::Invalid) };
+    Ok(ResumePoint::At { position: decoded.position, head: AuditHash::of(&record), end: tail_begins + end as u64 + 1 })
 }
 
 #[cfg(test)]
@@ -183,19 +183,19 @@ mod tests {
     use crate::storage::audit::{AuditBody, AuditRecord};
     use crate::storage::codec::encode_audit_record;
 
-    fn line(index: u64) -> (String, AuditName) {
+    fn line(index: u64) -> (String, AuditHash) {
         let position = LogPosition { term: 1, index };
-        let (previous, ledger_time) = (AuditName([3; 32]), LedgerTime(5));
+        let (previous, ledger_time) = (AuditHash([3; 32]), LedgerTime(5));
         let record = encode_audit_record(&AuditRecord { position, previous, ledger_time, body: AuditBody::Blank });
-        (line_of(&record).expect("an audit record"), AuditName::of(&record))
+        (render_line(&record).expect("an audit record"), AuditHash::of(&record))
     }
 
-    fn resumed(contents: &str) -> Resumed {
+    fn resumed(contents: &str) -> ResumePoint {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("audit.jsonl");
         std::fs::write(&path, contents).expect("written");
         let mut file = OpenOptions::new().read(true).write(true).open(&path).expect("opened");
-        let resumed = resume(&mut file).expect("resumed");
+        let resumed = find_resume_point(&mut file).expect("resumed");
         assert_eq!(std::fs::read_to_string(&path).expect("read"), contents, "resume must not modify the file");
         resumed
     }
@@ -205,11 +205,13 @@ mod tests {
         let ((one, _), (two, head)) = (line(0), line(1));
         for cut_off in ["", "{\"commands\":[", "{"] {
             let whole = format!("{one}\n{two}\n");
-            let Resumed::At { position, head: found, end } = resumed(&format!("{whole}{cut_off}")) else { panic!("{cut_off}") };
+            let ResumePoint::At { position, head: found, end } = resumed(&format!("{whole}{cut_off}")) else {
+                panic!("{cut_off}")
+            };
             assert_eq!((position.index, found, end), (1, head, whole.len() as u64), "{cut_off}");
         }
         for nothing in ["", "{\"comm", &one[..one.len() / 2]] {
-            assert!(matches!(resumed(nothing), Resumed::Empty), "{nothing}");
+            assert!(matches!(resumed(nothing), ResumePoint::Empty), "{nothing}");
         }
     }
 
@@ -218,7 +220,7 @@ mod tests {
         for other in
             ["minutes of a meeting", "minutes\nof a meeting\n", "{\"index\":1}\n", "{\"name\":\"a configuration\"}", "{}"]
         {
-            assert!(matches!(resumed(other), Resumed::Damaged), "{other}");
+            assert!(matches!(resumed(other), ResumePoint::Invalid), "{other}");
         }
     }
 }

@@ -7,20 +7,20 @@
 use serde_json::{Map, Value, json};
 
 use crate::domain::{Command, Outcome, PaymentOutcome, SerialRange};
-use crate::storage::audit::{AuditBody, AuditName, AuditRecord, AuditedCommand};
+use crate::storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use crate::storage::cluster::{ClusterCommand, ClusterOutcome};
 use crate::storage::codec::decode_audit_record;
 use crate::storage::{LogPosition, StorageError};
 
 /// Renders a record as one line, without the line break.
-pub(super) fn line_of(record: &[u8]) -> Result<String, StorageError> {
+pub(super) fn render_line(record: &[u8]) -> Result<String, StorageError> {
     let decoded = decode_audit_record(record)?;
     let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } = &decoded;
     let mut line = json!({
         "index": index,
         "term": term,
         "ledger_time_ms": ledger_time.0,
-        "name": AuditName::of(record).to_string(),
+        "name": AuditHash::of(record).to_string(),
         "previous": previous.to_string(),
         "commands": (0..).zip(body.commands()).map(|(offset, audited)| command(offset, audited)).collect::<Vec<Value>>(),
     });
@@ -28,7 +28,7 @@ pub(super) fn line_of(record: &[u8]) -> Result<String, StorageError> {
         AuditBody::Commands { batch, cluster, .. } => {
             line["proposed_at_ms"] = json!(batch.proposed_at.0);
             if let (Some(command), Some(outcome)) = (batch.cluster, *cluster) {
-                line["cluster"] = of_cluster(command, outcome);
+                line["cluster"] = cluster_fields(command, outcome);
             }
         }
         AuditBody::Membership(membership) => {
@@ -43,23 +43,24 @@ pub(super) fn line_of(record: &[u8]) -> Result<String, StorageError> {
 
 /// Reason why no record could be read from a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum NoRecord {
+pub(super) enum LineError {
     /// The line is truncated.
-    CutOff,
-    Other,
+    Truncated,
+    Malformed,
 }
 
 /// Extracts the stored bytes from a line.
-pub(super) fn record_of(line: &str) -> Result<Vec<u8>, NoRecord> {
+pub(super) fn parse_record(line: &str) -> Result<Vec<u8>, LineError> {
     let parsed = serde_json::from_str::<Value>(line);
     let is_begun = !line.trim().is_empty();
-    let parsed = parsed.map_err(|error| if error.is_eof() && is_begun { NoRecord::CutOff } else { NoRecord::Other })?;
-    let record = parsed.get("record").and_then(Value::as_str).ok_or(NoRecord::Other)?;
-    hex::decode(record).map_err(|_| NoRecord::Other)
+    let parsed =
+        parsed.map_err(|error| if error.is_eof() && is_begun { LineError::Truncated } else { LineError::Malformed })?;
+    let record = parsed.get("record").and_then(Value::as_str).ok_or(LineError::Malformed)?;
+    hex::decode(record).map_err(|_| LineError::Malformed)
 }
 
 /// Renders a cluster command, which controls who may join. It never includes a token's secret.
-fn of_cluster(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
+fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
     let mut told = match command {
         ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
             json!({ "command": "ISSUE_TOKEN", "token": hex::encode(token), "valid_for_ms": valid_for_ms })
@@ -79,8 +80,8 @@ fn of_cluster(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
 fn command(offset: u32, audited: &AuditedCommand) -> Value {
     let mut told = Map::new();
     told.insert("offset".into(), json!(offset));
-    told.extend(asked(&audited.command));
-    let (outcome, more) = answered(&audited.reply.outcome);
+    told.extend(command_fields(&audited.command));
+    let (outcome, more) = outcome_fields(&audited.reply.outcome);
     told.insert("outcome".into(), json!(outcome));
     told.extend(more);
     if audited.reply.replayed {
@@ -92,7 +93,7 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
     Value::Object(told)
 }
 
-fn asked(command: &Command) -> Map<String, Value> {
+fn command_fields(command: &Command) -> Map<String, Value> {
     object(match command {
         Command::OpenSeries(terms) => json!({
             "command": "OPEN_SERIES",
@@ -139,13 +140,13 @@ fn asked(command: &Command) -> Map<String, Value> {
     })
 }
 
-fn answered(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
+fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
     let (name, more) = match outcome {
         Outcome::SeriesOpened => ("SERIES_OPENED", json!({})),
         Outcome::OrderPlaced { amount, expires_at } => {
             ("ORDER_PLACED", json!({"amount_idr": amount.as_idr(), "expires_at_ms": expires_at.0}))
         }
-        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => ("ISSUED", issued(serials)),
+        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => ("ISSUED", serial_fields(serials)),
         Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown) => ("REFUND_DUE_ORDER_UNKNOWN", json!({})),
         Outcome::PaymentRecorded(PaymentOutcome::OrderCancelled) => ("REFUND_DUE_ORDER_CANCELLED", json!({})),
         Outcome::PaymentRecorded(PaymentOutcome::OrderVoided) => ("REFUND_DUE_ORDER_VOIDED", json!({})),
@@ -168,7 +169,7 @@ fn answered(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
     (name, object(more))
 }
 
-fn issued(serials: &SerialRange) -> Value {
+fn serial_fields(serials: &SerialRange) -> Value {
     json!({"series": serials.series.as_str(), "first_number": serials.first.get(), "stamps": serials.quantity.get()})
 }
 

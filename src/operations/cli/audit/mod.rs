@@ -10,13 +10,13 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use serde_json::json;
 
-pub(super) use self::export::records_from;
+pub(super) use self::export::stream_records;
 use super::connection::Call;
 use super::exit::{Code, Failure};
 use super::{Global, output};
 use crate::proto::admin::GetStatusRequest;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::storage::AuditName;
+use crate::storage::AuditHash;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AuditCommand {
@@ -50,7 +50,7 @@ pub(super) enum AuditCommand {
         /// entry of the file must have this hash, which authenticates all entries up to it. A head
         /// from the day of the export proves that the end of the file is present
         #[arg(long, value_name = "HEX", value_parser = verify::parse_head)]
-        known_head: Option<AuditName>,
+        known_head: Option<AuditHash>,
         /// Accept a file that starts after entry 0, and verify only its hash chain
         #[arg(long)]
         chain_only: bool,

@@ -7,7 +7,7 @@ use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressStyle};
 
 pub(super) enum Progress {
     Bar(ProgressBar),
-    Lines(Lines),
+    Lines(ProgressLines),
     #[cfg(test)]
     Hidden,
 }
@@ -26,7 +26,13 @@ impl Progress {
     /// Reports on standard error, in the form that suits it.
     fn new(what: &'static str, of: u64, template: &str, shown: fn(u64, u64) -> String) -> Self {
         if !std::io::stderr().is_terminal() {
-            return Self::Lines(Lines { what, of, shown, done: Cell::default(), tenths_told: Cell::default() });
+            return Self::Lines(ProgressLines {
+                label: what,
+                total: of,
+                format: shown,
+                done: Cell::default(),
+                tenths_reported: Cell::default(),
+            });
         }
         let style = ProgressStyle::with_template(template).expect("the progress template is valid");
         Self::Bar(ProgressBar::new(of).with_style(style).with_message(what))
@@ -49,23 +55,23 @@ impl Progress {
     }
 }
 
-pub(super) struct Lines {
-    what: &'static str,
-    of: u64,
-    shown: fn(u64, u64) -> String,
+pub(super) struct ProgressLines {
+    label: &'static str,
+    total: u64,
+    format: fn(u64, u64) -> String,
     done: Cell<u64>,
-    tenths_told: Cell<u64>,
+    tenths_reported: Cell<u64>,
 }
 
-impl Lines {
+impl ProgressLines {
     /// Returns the line to print if another tenth is complete.
     fn advance(&self, by: u64) -> Option<String> {
         let done = self.done.get().saturating_add(by);
         self.done.set(done);
         // The total may have grown since it was read, so cap at 100 %.
-        let tenths = (done.saturating_mul(10) / self.of.max(1)).min(10);
-        let is_news = tenths > self.tenths_told.replace(tenths);
-        is_news.then(|| format!("{}: {}", self.what, (self.shown)(done, self.of.max(done))))
+        let tenths = (done.saturating_mul(10) / self.total.max(1)).min(10);
+        let is_news = tenths > self.tenths_reported.replace(tenths);
+        is_news.then(|| format!("{}: {}", self.label, (self.format)(done, self.total.max(done))))
     }
 }
 
@@ -73,9 +79,9 @@ impl Lines {
 mod tests {
     use super::*;
 
-    fn lines(of: u64) -> Lines {
+    fn lines(of: u64) -> ProgressLines {
         let shown = |done: u64, all: u64| format!("{done} of {all}");
-        Lines { what: "exporting", of, shown, done: Cell::default(), tenths_told: Cell::default() }
+        ProgressLines { label: "exporting", total: of, format: shown, done: Cell::default(), tenths_reported: Cell::default() }
     }
 
     #[test]

@@ -9,35 +9,35 @@ use serde_json::json;
 use super::super::Global;
 use super::super::exit::{Code, Failure};
 use super::super::output::{self, Record};
-use super::line::{NoRecord, line_of, record_of};
+use super::line::{LineError, parse_record, render_line};
 use super::progress::Progress;
 use crate::domain::LedgerView;
-use crate::storage::audit::{AuditName, AuditRecord, Chain, Replay};
+use crate::storage::audit::{AuditHash, AuditRecord, Chain, Replay};
 use crate::storage::codec::decode_audit_link;
 
 /// Depth of verification: a full replay if the file starts at entry 0, otherwise only its hash
 /// chain.
-enum Held {
-    Whole(Box<Replay>),
+enum Verifier {
+    Full(Box<Replay>),
     ChainOnly(Chain),
 }
 
-impl Held {
+impl Verifier {
     fn feed(&mut self, record: &[u8]) -> Result<AuditRecord, String> {
         match self {
-            Self::Whole(replay) => replay.feed(record).map_err(|error| error.to_string()),
+            Self::Full(replay) => replay.feed(record).map_err(|error| error.to_string()),
             Self::ChainOnly(chain) => chain.follow(record).map_err(|error| error.to_string()),
         }
     }
 }
 
 struct Verified {
-    held: Held,
+    verifier: Verifier,
     entries: u64,
     commands: u64,
     first_index: u64,
     last_index: u64,
-    head: AuditName,
+    head: AuditHash,
     /// Index of the entry whose hash is the known head, which authenticates all entries up to it.
     known_index: Option<u64>,
 }
@@ -45,18 +45,18 @@ struct Verified {
 impl Verified {
     /// Index expected on the next line. Saturates, because an untrusted file may contain
     /// `u64::MAX`.
-    fn due_index(&self) -> u64 {
+    fn next_index(&self) -> u64 {
         self.last_index.saturating_add(1)
     }
 }
 
 /// Parses an audit head: 64 hexadecimal digits.
-pub(super) fn parse_head(text: &str) -> Result<AuditName, String> {
+pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {
     let bytes = hex::decode(text).ok().and_then(|bytes| bytes.try_into().ok());
-    bytes.map(AuditName).ok_or_else(|| "must have 64 hexadecimal digits".to_owned())
+    bytes.map(AuditHash).ok_or_else(|| "must have 64 hexadecimal digits".to_owned())
 }
 
-pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditName>, chain_only: bool) -> Result<(), Failure> {
+pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditHash>, chain_only: bool) -> Result<(), Failure> {
     let unreadable = |error: std::io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
@@ -67,13 +67,13 @@ pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditName>, c
     let verified = verified?;
     output::print_record(global.output, summary(&verified));
     if known_head.is_none() || verified.known_index.is_some_and(|known| known < verified.last_index) {
-        eprintln!("{}", not_shown(&verified));
+        eprintln!("{}", caveat(&verified));
     }
-    judge(&verified, known_head.is_some(), chain_only).map_err(failed)
+    check_result(&verified, known_head.is_some(), chain_only).map_err(failed)
 }
 
 /// Describes what the file alone cannot prove.
-fn not_shown(verified: &Verified) -> String {
+fn caveat(verified: &Verified) -> String {
     let vouched = match verified.known_index {
         Some(index) => format!("--known-head authenticates entries up to {index}, but no later ones"),
         None => format!("without --known-head, removal of entries after {} cannot be detected", verified.last_index),
@@ -87,29 +87,29 @@ fn failed(message: String) -> Failure {
 
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
-fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress) -> Result<Verified, Failure> {
+fn verify(file: impl BufRead, known_head: Option<AuditHash>, progress: &Progress) -> Result<Verified, Failure> {
     let mut verified: Option<Verified> = None;
     let mut lines = (1_u64..).zip(file.lines());
     while let Some((number, line)) = lines.next() {
         let told = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
         let line = line.map_err(|error| told(&error))?;
-        let record = record_of(&line).map_err(|no_record| match no_record {
-            NoRecord::CutOff if lines.next().is_none() => {
+        let record = parse_record(&line).map_err(|no_record| match no_record {
+            LineError::Truncated if lines.next().is_none() => {
                 let next = "if the export was interrupted, run the same `stampede audit export` to complete it";
                 Failure::new(Code::VerificationFailed, format!("line {number}, the last, is truncated"), next)
             }
-            NoRecord::CutOff => failed(format!("line {number} is truncated")),
-            NoRecord::Other => failed(format!("line {number} is not an audit line")),
+            LineError::Truncated => failed(format!("line {number} is truncated")),
+            LineError::Malformed => failed(format!("line {number} is not an audit line")),
         })?;
         // Check this before trusting anything else in the line.
-        if line_of(&record).map_err(|error| told(&error))? != line {
+        if render_line(&record).map_err(|error| told(&error))? != line {
             return Err(failed(format!("line {number} was edited: it does not match its own record")));
         }
         let (position, previous) = decode_audit_link(&record).map_err(|error| told(&error))?;
         let now = match &mut verified {
-            Some(now) if position.index != now.due_index() => {
+            Some(now) if position.index != now.next_index() => {
                 let rest = lines.map_while(|(number, line)| Some((number, line.ok()?)));
-                return Err(failed(misplaced(number, position.index, now, rest)));
+                return Err(failed(describe_misplaced(number, position.index, now, rest)));
             }
             Some(now) if previous != now.head => {
                 let both = format!("line {number} does not follow line {}", number - 1);
@@ -118,10 +118,10 @@ fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress
             Some(now) => now,
             None => verified.insert(begin(&record).map_err(|error| told(&error))?),
         };
-        let fed = now.held.feed(&record).map_err(|error| told(&error))?;
+        let fed = now.verifier.feed(&record).map_err(|error| told(&error))?;
         now.entries += 1;
         now.commands += fed.body.commands().len() as u64;
-        (now.last_index, now.head) = (position.index, AuditName::of(&record));
+        (now.last_index, now.head) = (position.index, AuditHash::of(&record));
         if known_head == Some(now.head) {
             now.known_index = Some(now.last_index);
         }
@@ -132,13 +132,13 @@ fn verify(file: impl BufRead, known_head: Option<AuditName>, progress: &Progress
 
 /// Explains why line `number` holds entry `index` instead of the expected one. `rest` yields the
 /// lines after it.
-fn misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, String)>) -> String {
-    let due = before.due_index();
+fn describe_misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, String)>) -> String {
+    let due = before.next_index();
     if (before.first_index..due).contains(&index) {
         return format!("line {number} is a duplicate: entry {index} appears earlier");
     }
     let is_due = |line: &str| {
-        let record = record_of(line).ok();
+        let record = parse_record(line).ok();
         record.is_some_and(|record| decode_audit_link(&record).is_ok_and(|(position, _)| position.index == due))
     };
     match rest.find(|(_, line)| is_due(line)) {
@@ -151,11 +151,11 @@ fn misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator
 fn begin(first: &[u8]) -> Result<Verified, String> {
     let position = Chain::from_anywhere().follow(first).map_err(|error| error.to_string())?.position;
     let held = match position.index {
-        0 => Held::Whole(Box::default()),
-        _ => Held::ChainOnly(Chain::from_anywhere()),
+        0 => Verifier::Full(Box::default()),
+        _ => Verifier::ChainOnly(Chain::from_anywhere()),
     };
-    let (first_index, head) = (position.index, AuditName::GENESIS);
-    Ok(Verified { held, entries: 0, commands: 0, first_index, last_index: first_index, head, known_index: None })
+    let (first_index, head) = (position.index, AuditHash::GENESIS);
+    Ok(Verified { verifier: held, entries: 0, commands: 0, first_index, last_index: first_index, head, known_index: None })
 }
 
 fn summary(verified: &Verified) -> Record {
@@ -166,9 +166,9 @@ fn summary(verified: &Verified) -> Record {
         ("commands", json!(verified.commands)),
         ("audit_head", json!(verified.head.to_string())),
     ];
-    match &verified.held {
-        Held::ChainOnly(_) => summary.push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
-        Held::Whole(replay) => {
+    match &verified.verifier {
+        Verifier::ChainOnly(_) => summary.push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
+        Verifier::Full(replay) => {
             let Ok(totals) = replay.ledger().totals();
             summary.extend([
                 ("state_digest", json!(replay.meta().digest.to_string())),
@@ -186,7 +186,7 @@ fn summary(verified: &Verified) -> Record {
     summary
 }
 
-fn judge(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<(), String> {
+fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<(), String> {
     if has_known_head && verified.known_index.is_none() {
         let (first, last) = (verified.first_index, verified.last_index);
         return Err(format!(
@@ -194,7 +194,7 @@ fn judge(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<
              entry, or has a different history"
         ));
     }
-    let Held::Whole(replay) = &verified.held else {
+    let Verifier::Full(replay) = &verified.verifier else {
         let told =
             || format!("the file starts at entry {}: pass --chain-only to verify only its hash chain", verified.first_index);
         return if chain_only { Ok(()) } else { Err(told()) };
@@ -235,16 +235,16 @@ mod tests {
     }
 
     fn lines() -> Vec<String> {
-        history().iter().map(|record| line_of(record).expect("an audit record")).collect()
+        history().iter().map(|record| render_line(record).expect("an audit record")).collect()
     }
 
-    fn verify_lines(lines: &[String], known_head: Option<AuditName>) -> Result<Verified, String> {
+    fn verify_lines(lines: &[String], known_head: Option<AuditHash>) -> Result<Verified, String> {
         let verified = verify(lines.join("\n").as_bytes(), known_head, &Progress::Hidden).map_err(|failure| failure.message)?;
-        judge(&verified, known_head.is_some(), false)?;
+        check_result(&verified, known_head.is_some(), false)?;
         Ok(verified)
     }
 
-    fn told(lines: &[String]) -> String {
+    fn error_message(lines: &[String]) -> String {
         verify_lines(lines, None).err().expect("verification should fail")
     }
 
@@ -258,42 +258,45 @@ mod tests {
         );
         let [first, second, ..] = history().try_into().map(|all: [Vec<u8>; 4]| all).expect("four entries");
         let expected = expected
-            .replace("NAME", &AuditName::of(&second).to_string())
-            .replace("PREVIOUS", &AuditName::of(&first).to_string())
+            .replace("NAME", &AuditHash::of(&second).to_string())
+            .replace("PREVIOUS", &AuditHash::of(&first).to_string())
             .replace("RECORD", &hex::encode(&second));
-        assert_eq!(line_of(&second).expect("an audit record"), expected);
+        assert_eq!(render_line(&second).expect("an audit record"), expected);
     }
 
     #[test]
     fn complete_file_verifies_with_earlier_head() {
-        let verified = verify_lines(&lines(), Some(AuditName::of(&history()[1]))).expect("a good file");
-        assert_eq!((verified.entries, verified.commands, verified.head), (4, 3, AuditName::of(&history()[3])));
-        assert!(matches!(verified.held, Held::Whole(_)));
-        assert!(verify_lines(&lines(), Some(AuditName([7; 32]))).is_err());
+        let verified = verify_lines(&lines(), Some(AuditHash::of(&history()[1]))).expect("a good file");
+        assert_eq!((verified.entries, verified.commands, verified.head), (4, 3, AuditHash::of(&history()[3])));
+        assert!(matches!(verified.verifier, Verifier::Full(_)));
+        assert!(verify_lines(&lines(), Some(AuditHash([7; 32]))).is_err());
     }
 
     #[test]
     fn partial_file_needs_chain_only() {
-        let known = Some(AuditName::of(&history()[2]));
+        let known = Some(AuditHash::of(&history()[2]));
         let verified = verify(lines()[2..].join("\n").as_bytes(), known, &Progress::Hidden).expect("a good chain");
-        assert!(judge(&verified, true, true).is_ok() && judge(&verified, true, false).is_err(), "only if it is asked for");
-        assert!(matches!(verified.held, Held::ChainOnly(_)));
+        assert!(
+            check_result(&verified, true, true).is_ok() && check_result(&verified, true, false).is_err(),
+            "only if it is asked for"
+        );
+        assert!(matches!(verified.verifier, Verifier::ChainOnly(_)));
         assert_eq!((verified.first_index, verified.last_index), (2, 3));
     }
 
     #[test]
     fn known_head_must_be_an_entry_of_the_file() {
-        let (all, names) = (lines(), history().iter().map(|record| AuditName::of(record)).collect::<Vec<_>>());
+        let (all, names) = (lines(), history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>());
         let known_index = |lines: &[String], known| {
             let verified = verify(lines.join("\n").as_bytes(), Some(known), &Progress::Hidden).expect("a good chain");
-            judge(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
+            check_result(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
         };
         let (begins_later, ends_earlier) = (&all[2..], &all[..3]);
         assert_eq!(known_index(&all, names[1]), Some(1));
         assert_eq!(known_index(begins_later, names[2]), Some(2));
         // The first record's `previous` hash proves nothing: it can be copied into any file.
         assert_eq!(known_index(begins_later, names[1]), None, "before its beginning");
-        assert_eq!(known_index(&all, AuditName::GENESIS), None, "before all history");
+        assert_eq!(known_index(&all, AuditHash::GENESIS), None, "before all history");
         assert_eq!(known_index(ends_earlier, names[3]), None, "after its end");
     }
 
@@ -322,7 +325,7 @@ mod tests {
             (of(&[3, 2]), "line 2 is out of order: it has entry 2, after entry 3"),
             (Vec::new(), "the file is empty"),
         ] {
-            assert_eq!(told(&lines), expected);
+            assert_eq!(error_message(&lines), expected);
         }
     }
 
@@ -332,20 +335,20 @@ mod tests {
         let mut edited = crate::storage::codec::decode_audit_record(&records[1]).expect("an audit record");
         edited.position.term = 0;
         records[1] = crate::storage::codec::encode_audit_record(&edited);
-        let lines: Vec<String> = records[1..].iter().map(|record| line_of(record).expect("an audit record")).collect();
-        assert_eq!(told(&lines), "line 2 does not follow line 1: one of the two was edited or replaced");
+        let lines: Vec<String> = records[1..].iter().map(|record| render_line(record).expect("an audit record")).collect();
+        assert_eq!(error_message(&lines), "line 2 does not follow line 1: one of the two was edited or replaced");
     }
 
     #[test]
     fn removed_tail_is_detected_only_by_known_head() {
         let cut = &lines()[..3];
-        let noted = AuditName::of(&history()[3]);
+        let noted = AuditHash::of(&history()[3]);
         assert!(verify_lines(&lines(), Some(noted)).is_ok());
         let told = verify_lines(cut, Some(noted)).err().expect("its end is missing");
         assert!(told.contains("the file is truncated"), "{told}");
-        let head = AuditName::of(&history()[2]);
-        for (known, expected) in [(None, "entries after 2 "), (Some(AuditName::of(&history()[1])), "up to 1, but no later")] {
-            let told = not_shown(&verify_lines(cut, known).expect("the remaining entries are consistent"));
+        let head = AuditHash::of(&history()[2]);
+        for (known, expected) in [(None, "entries after 2 "), (Some(AuditHash::of(&history()[1])), "up to 1, but no later")] {
+            let told = caveat(&verify_lines(cut, known).expect("the remaining entries are consistent"));
             assert!(told.contains(expected) && told.ends_with(&format!("--known-head {head}")), "{told}");
         }
     }
@@ -357,7 +360,7 @@ mod tests {
         let crate::storage::audit::AuditBody::Commands { commands, .. } = &mut forged.body else { panic!("has a command") };
         commands[0].reply.replayed = false;
         records[3] = crate::storage::codec::encode_audit_record(&forged);
-        let lines: Vec<String> = records.iter().map(|record| line_of(record).expect("an audit record")).collect();
-        assert!(told(&lines).starts_with("line 4: command 3.0: recorded was"));
+        let lines: Vec<String> = records.iter().map(|record| render_line(record).expect("an audit record")).collect();
+        assert!(error_message(&lines).starts_with("line 4: command 3.0: recorded as"));
     }
 }

@@ -29,17 +29,18 @@ struct Replica {
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     let mut asked = Vec::new();
     for address in &global.admin {
-        let replica = replica(global, address).await.inspect_err(|failure| eprintln!("{address}: {}", failure.message)).ok();
+        let replica =
+            fetch_replica(global, address).await.inspect_err(|failure| eprintln!("{address}: {}", failure.message)).ok();
         asked.push((address, replica));
     }
     let replicas: Vec<Replica> = asked.iter().filter_map(|(_, replica)| replica.clone()).collect();
     let index = newest_common(&replicas);
     let rows = asked.iter().map(|(address, replica)| describe(address, replica.as_ref(), index)).collect();
     output::print_records(global.output, &["admin", "node", "applied", "log_index", "digest"], rows);
-    judge(&replicas, index, asked.len())
+    compare(&replicas, index, asked.len())
 }
 
-async fn replica(global: &Global, address: &str) -> Result<Replica, Failure> {
+async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let call = Call::read("reading the status");
     let status = servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await);
@@ -67,7 +68,7 @@ fn describe(address: &str, replica: Option<&Replica>, index: Option<u64>) -> Rec
     ]
 }
 
-fn judge(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result<(), Failure> {
+fn compare(replicas: &[Replica], index: Option<u64>, asked: usize) -> Result<(), Failure> {
     let [first, others @ ..] = replicas else {
         return Err(Failure::new(
             Code::Unreachable,
@@ -125,34 +126,42 @@ fn difference(replicas: &[Replica], index: u64) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn replica(node_id: u64, digests: &[(u64, &str)]) -> Replica {
+    fn fetch_replica(node_id: u64, digests: &[(u64, &str)]) -> Replica {
         let digests = digests.iter().map(|(index, digest)| (*index, (*digest).to_owned())).collect();
         Replica { node_id, cluster_id: "c".to_owned(), digests }
     }
 
-    fn told(replicas: &[Replica], asked: usize) -> Option<(Code, String)> {
-        judge(replicas, newest_common(replicas), asked).err().map(|failure| (failure.code, failure.message))
+    fn failure(replicas: &[Replica], asked: usize) -> Option<(Code, String)> {
+        compare(replicas, newest_common(replicas), asked).err().map(|failure| (failure.code, failure.message))
     }
 
     #[test]
     fn compares_at_newest_common_index() {
-        let all = [replica(1, &[(4, "a"), (5, "b"), (6, "c")]), replica(2, &[(5, "b")]), replica(3, &[(4, "a"), (5, "b")])];
-        assert_eq!((newest_common(&all), told(&all, 3)), (Some(5), None));
-        let code = |replicas: &[Replica], asked| told(replicas, asked).map(|(code, _)| code);
+        let all = [
+            fetch_replica(1, &[(4, "a"), (5, "b"), (6, "c")]),
+            fetch_replica(2, &[(5, "b")]),
+            fetch_replica(3, &[(4, "a"), (5, "b")]),
+        ];
+        assert_eq!((newest_common(&all), failure(&all, 3)), (Some(5), None));
+        let code = |replicas: &[Replica], asked| failure(replicas, asked).map(|(code, _)| code);
         assert_eq!(code(&all, 4), Some(Code::Unhealthy), "one node did not respond");
         assert_eq!(code(&[], 1), Some(Code::Unreachable));
         assert_eq!(code(&all[..1], 1), Some(Code::Usage));
-        assert_eq!(code(&[replica(1, &[(4, "a")]), replica(2, &[(9, "b")])], 2), Some(Code::Unhealthy), "nothing in common");
-        let stranger = Replica { cluster_id: "other".to_owned(), ..replica(4, &[(5, "b")]) };
+        assert_eq!(
+            code(&[fetch_replica(1, &[(4, "a")]), fetch_replica(2, &[(9, "b")])], 2),
+            Some(Code::Unhealthy),
+            "nothing in common"
+        );
+        let stranger = Replica { cluster_id: "other".to_owned(), ..fetch_replica(4, &[(5, "b")]) };
         assert_eq!(code(&[all[0].clone(), stranger], 2), Some(Code::Unhealthy));
     }
 
     #[test]
     fn diverged_node_is_named() {
-        let all = [replica(1, &[(5, "b")]), replica(2, &[(5, "x")]), replica(3, &[(5, "b")])];
+        let all = [fetch_replica(1, &[(5, "b")]), fetch_replica(2, &[(5, "x")]), fetch_replica(3, &[(5, "b")])];
         let named = (Code::VerificationFailed, "node 2 has diverged from the majority's ledger at log index 5".to_owned());
-        assert_eq!(told(&all, 3), Some(named));
+        assert_eq!(failure(&all, 3), Some(named));
         let named = (Code::VerificationFailed, "nodes 1, 2 have different ledgers at log index 5".to_owned());
-        assert_eq!(told(&all[..2], 2), Some(named));
+        assert_eq!(failure(&all[..2], 2), Some(named));
     }
 }

@@ -8,7 +8,7 @@
 use serde_json::json;
 
 use super::super::Global;
-use super::super::audit::records_from;
+use super::super::audit::stream_records;
 use super::super::connection::Call;
 use super::super::exit::{Code, Failure};
 use super::super::output;
@@ -17,13 +17,13 @@ use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
 use crate::storage::audit::Replay;
 
-const KEEP: &str = "stop sending traffic to the node, preserve its data, and report this";
+const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
 
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     let scan = header(global).await?;
     let mut replay = Replay::default();
     let mut digest_there = None;
-    records_from(global, 0, |record| {
+    stream_records(global, 0, |record| {
         let fed = replay.feed(record).map_err(|error| failed(error.to_string()))?;
         if fed.position.index == scan.applied_index {
             digest_there = Some(replay.meta().digest.to_string());
@@ -45,14 +45,14 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
             ("violations", violations.iter().map(|violation| json!(violation.to_string())).collect()),
         ],
     );
-    judge(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
+    check_result(&scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
 }
 
 fn failed(message: String) -> Failure {
-    Failure::new(Code::VerificationFailed, message, KEEP)
+    Failure::new(Code::VerificationFailed, message, ISOLATE_NODE)
 }
 
-fn judge(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
+fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
     let (node, index) = (scan.node_id, scan.applied_index);
     if scan.scanned_digest != scan.digest {
         return Err(failed(format!("node {node}'s stored records differ from what it applied, at log index {index}")));
@@ -94,14 +94,14 @@ mod tests {
             scanned_digest: scanned.to_owned(),
             totals: None,
         };
-        assert!(judge(&scan("a", "a"), Some("a"), None).is_ok());
+        assert!(check_result(&scan("a", "a"), Some("a"), None).is_ok());
         for (scan, replayed, violation) in [
             (scan("a", "b"), Some("a"), None),
             (scan("a", "a"), Some("b"), None),
             (scan("a", "a"), None, None),
             (scan("a", "a"), Some("a"), Some("money".to_owned())),
         ] {
-            assert_eq!(judge(&scan, replayed, violation).unwrap_err().code, Code::VerificationFailed);
+            assert_eq!(check_result(&scan, replayed, violation).unwrap_err().code, Code::VerificationFailed);
         }
     }
 }

@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::status::{sound_voters, status_within, voters};
-use crate::limits::{DRAIN_LOOK_INTERVAL, HEALTH_LOOK_WITHIN};
+use super::status::{healthy_voters, status_within, voters};
+use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::{Global, output};
@@ -24,15 +24,15 @@ pub(crate) struct NodeArg {
 
 pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
-    let (address, all) = find(global, node).await?;
-    can_do_without(node, &all)?;
-    set(global, address, true, format!("stampede drain {node}")).await?;
+    let (address, all) = find_node(global, node).await?;
+    check_quorum_without(node, &all)?;
+    set_drained(global, address, true, format!("stampede drain {node}")).await?;
     loop {
         // Check on every poll: another node may have been drained concurrently, or have died.
-        let all = find(global, node).await.map(|(_, all)| all).unwrap_or_default();
+        let all = find_node(global, node).await.map(|(_, all)| all).unwrap_or_default();
         // Leader 0 means that an election is in progress, which this node may win.
         let leader = all.iter().find(|status| status.node_id == node && status.draining).map_or(0, |status| status.leader_id);
-        if ![0, node].contains(&leader) && can_do_without(node, &all).is_ok() {
+        if ![0, node].contains(&leader) && check_quorum_without(node, &all).is_ok() {
             let told = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
             output::print_record(global.output, told);
             return Ok(());
@@ -47,20 +47,20 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
                 format!("check `stampede status`, then retry or run `stampede undrain {node}`"),
             ));
         }
-        sleep(DRAIN_LOOK_INTERVAL).await;
+        sleep(DRAIN_POLL_INTERVAL).await;
     }
 }
 
 pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
-    let (address, _) = find(global, node).await?;
-    set(global, address, false, format!("stampede undrain {node}")).await?;
+    let (address, _) = find_node(global, node).await?;
+    set_drained(global, address, false, format!("stampede undrain {node}")).await?;
     output::print_record(global.output, vec![("node", json!(node)), ("drained", json!(false))]);
     Ok(())
 }
 
 /// Returns the node's admin address, and the status of every node that responds.
-async fn find(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
-    let within = global.timeout.min(HEALTH_LOOK_WITHIN);
+async fn find_node(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
+    let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
     let told = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
     let Some(at) = told.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
         let code = if told.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
@@ -70,9 +70,9 @@ async fn find(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse
     Ok((&global.admin[at], told.into_iter().flatten().collect()))
 }
 
-fn can_do_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
+fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
     let voters = voters(all).len();
-    let (left, quorum) = (sound_voters(all).into_iter().filter(|voter| *voter != node).count(), voters / 2 + 1);
+    let (left, quorum) = (healthy_voters(all).into_iter().filter(|voter| *voter != node).count(), voters / 2 + 1);
     if left >= quorum {
         return Ok(());
     }
@@ -83,7 +83,7 @@ fn can_do_without(node: u64, all: &[GetStatusResponse]) -> Result<(), Failure> {
     ))
 }
 
-async fn set(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
+async fn set_drained(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
     let call = Call::write("setting the drain state", "stampede status", again);
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let message = SetDrainedRequest { drained };

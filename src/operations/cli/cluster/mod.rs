@@ -14,7 +14,7 @@ use super::Global;
 use super::connection::{Call, Servers};
 use super::exit::{Code, Failure};
 use super::output;
-use crate::limits::HEALTH_LOOK_PAUSE;
+use crate::limits::HEALTH_POLL_INTERVAL;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest};
 use status::status_of;
@@ -54,16 +54,16 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
         let made = servers.call(&call, async |to| Client::new(to.channel()).init(to.request(message.clone())).await).await;
         // These failures had no effect, and may only mean that a member is not running yet.
         let may_pass = made.as_ref().is_err_and(|failure| matches!(failure.code, Code::Unreachable | Code::Failed));
-        if !args.wait || !may_pass || Instant::now() + HEALTH_LOOK_PAUSE >= deadline {
+        if !args.wait || !may_pass || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
             break made;
         }
-        sleep(HEALTH_LOOK_PAUSE).await;
+        sleep(HEALTH_POLL_INTERVAL).await;
     };
     let cluster_id = match made {
         Ok(made) => made.cluster_id,
         // Resolve an unknown outcome from the node's status.
         Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, &servers.addresses[0]).await {
-            Ok(status) if is_made_as(&status, args.name.as_deref()) => status.cluster_id,
+            Ok(status) if is_initialized_as(&status, args.name.as_deref()) => status.cluster_id,
             _ => return Err(failure),
         },
         Err(failure) => return Err(failure),
@@ -72,7 +72,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     Ok(())
 }
 
-fn is_made_as(status: &GetStatusResponse, name: Option<&str>) -> bool {
+fn is_initialized_as(status: &GetStatusResponse, name: Option<&str>) -> bool {
     status.role() != NodeRole::Uninitialized
         && name.is_none_or(|name| status.cluster_name == name)
         && !status.cluster_id.is_empty()
@@ -132,8 +132,8 @@ mod tests {
             role: NodeRole::Follower.into(),
             ..GetStatusResponse::default()
         };
-        assert!(is_made_as(&made, Some("rush")) && !is_made_as(&made, Some("other")));
+        assert!(is_initialized_as(&made, Some("rush")) && !is_initialized_as(&made, Some("other")));
         let bound = GetStatusResponse { role: NodeRole::Uninitialized.into(), ..made };
-        assert!(!is_made_as(&bound, Some("rush")), "the directory is bound, but the cluster is not initialised");
+        assert!(!is_initialized_as(&bound, Some("rush")), "the directory is bound, but the cluster is not initialised");
     }
 }

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use crate::limits::{HEALTH_LOOK_PAUSE, HEALTH_LOOK_WITHIN, READY_APPLY_LAG_ENTRIES_MAX};
+use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT, READY_APPLY_LAG_ENTRIES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
@@ -21,7 +21,7 @@ use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
 pub(crate) struct StatusArgs {
     /// Refresh at this interval until Ctrl-C; each refresh prints an array with -o json, or a
     /// document with -o yaml
-    #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = output::parse_every)]
+    #[arg(long, value_name = "EVERY", num_args = 0..=1, default_missing_value = "2s", value_parser = output::parse_interval)]
     watch: Option<Duration>,
 }
 
@@ -36,37 +36,37 @@ pub(crate) struct HealthArgs {
 }
 
 /// Result of polling all `--admin` addresses concurrently.
-struct Look {
+struct ClusterPoll {
     rows: Vec<Record>,
-    answers: Vec<GetStatusResponse>,
+    statuses: Vec<GetStatusResponse>,
     /// Errors of the nodes that did not respond.
-    silent: Vec<String>,
+    errors: Vec<String>,
 }
 
 /// Prints one row for each `--admin` address.
 pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
     let Some(every) = args.watch else {
-        let look = look(global, global.timeout).await;
+        let look = poll_nodes(global, global.timeout).await;
         output::print_records(global.output, &COLUMNS, look.rows);
-        look.silent.iter().for_each(|told| eprintln!("{told}"));
-        return in_a_word(judge(&look.answers, global.admin.len()));
+        look.errors.iter().for_each(|told| eprintln!("{told}"));
+        return prefix_verdict(assess(&look.statuses, global.admin.len()));
     };
     loop {
         // A short timeout keeps an unresponsive node from delaying the refresh.
-        let look = look(global, global.timeout.min(HEALTH_LOOK_WITHIN)).await;
-        if output::print_look(global.output, &COLUMNS, look.rows).is_err() {
+        let look = poll_nodes(global, global.timeout.min(HEALTH_POLL_TIMEOUT)).await;
+        if output::print_refresh(global.output, &COLUMNS, look.rows).is_err() {
             return Ok(());
         }
-        look.silent.iter().for_each(|told| eprintln!("{told}"));
-        if let Err(failure) = in_a_word(judge(&look.answers, global.admin.len())) {
+        look.errors.iter().for_each(|told| eprintln!("{told}"));
+        if let Err(failure) = prefix_verdict(assess(&look.statuses, global.admin.len())) {
             eprintln!("{}", failure.message);
         }
         sleep(every).await;
     }
 }
 
-fn in_a_word(judged: Result<(), Failure>) -> Result<(), Failure> {
-    let word = word(&judged);
+fn prefix_verdict(judged: Result<(), Failure>) -> Result<(), Failure> {
+    let word = verdict_word(&judged);
     judged.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
@@ -75,15 +75,15 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     let deadline = Instant::now() + global.timeout;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        let look = look(global, if args.wait { left.min(HEALTH_LOOK_WITHIN) } else { left }).await;
-        let judged = judge(&look.answers, global.admin.len());
+        let look = poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
+        let judged = assess(&look.statuses, global.admin.len());
         let is_good = match &judged {
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
-        let is_over = Instant::now() + HEALTH_LOOK_PAUSE >= deadline;
+        let is_over = Instant::now() + HEALTH_POLL_INTERVAL >= deadline;
         if is_good || is_over || !args.wait {
-            output::print_record(global.output, verdict(&look, &judged));
+            output::print_record(global.output, verdict_record(&look, &judged));
             return match judged {
                 Err(failure) if !is_good && args.wait => Err(Failure::new(
                     Code::TimedOut,
@@ -94,24 +94,24 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
                 _ => Ok(()),
             };
         }
-        sleep(HEALTH_LOOK_PAUSE).await;
+        sleep(HEALTH_POLL_INTERVAL).await;
     }
 }
 
-fn verdict(look: &Look, judged: &Result<(), Failure>) -> Record {
-    let voters = voters(&look.answers).len();
-    let leader = look.answers.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
+fn verdict_record(look: &ClusterPoll, judged: &Result<(), Failure>) -> Record {
+    let voters = voters(&look.statuses).len();
+    let leader = look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
-        ("verdict", json!(word(judged))),
+        ("verdict", json!(verdict_word(judged))),
         ("reason", json!(judged.as_ref().err().map(|failure| &failure.message))),
         ("leader", json!(leader)),
         ("voters", json!(voters)),
-        ("asked", json!(look.answers.len() + look.silent.len())),
-        ("hear_leader", json!(look.answers.iter().filter(|status| status.hears_leader).count())),
+        ("asked", json!(look.statuses.len() + look.errors.len())),
+        ("hear_leader", json!(look.statuses.iter().filter(|status| status.hears_leader).count())),
     ]
 }
 
-async fn look(global: &Global, within: Duration) -> Look {
+async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
     let (mut rows, mut answers, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     let told = join_all(asked).await;
@@ -130,7 +130,7 @@ async fn look(global: &Global, within: Duration) -> Look {
             }
         }
     }
-    Look { rows, answers, silent }
+    ClusterPoll { rows, statuses: answers, errors: silent }
 }
 
 const COLUMNS: [&str; 14] = [
@@ -182,7 +182,7 @@ fn unreachable_row(address: &str) -> Record {
 }
 
 /// Returns the one-word verdict for exit codes 0, 11, 3 and 10.
-fn word(judged: &Result<(), Failure>) -> &'static str {
+fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
     match judged.as_ref().map_err(|failure| failure.code) {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
@@ -192,7 +192,7 @@ fn word(judged: &Result<(), Failure>) -> &'static str {
 }
 
 /// Determines the exit code of `status`: the worst condition that the responses show.
-fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     if answers.is_empty() {
         return Err(Failure::new(
             Code::Unreachable,
@@ -200,12 +200,12 @@ fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
             "check that the nodes are running, or specify others with --admin",
         ));
     }
-    if let Some((message, next)) = what_is_wrong(answers) {
+    if let Some((message, next)) = cluster_problem(answers) {
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     let voters = voters(answers);
     let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
-    let mut why: Vec<String> = of_voters().filter_map(lost).collect();
+    let mut why: Vec<String> = of_voters().filter_map(unhealthy_reason).collect();
     // If all voters respond, a silent address belongs to a learner or a removed node.
     let absent = voters.len() - of_voters().count();
     let silent = absent.min(asked - answers.len());
@@ -233,7 +233,7 @@ fn judge(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
 }
 
 /// Returns the reason why this node is unhealthy, if it is.
-fn lost(status: &GetStatusResponse) -> Option<String> {
+fn unhealthy_reason(status: &GetStatusResponse) -> Option<String> {
     let why = match status {
         // Other nodes are in contact with a leader, so this one is partitioned from them.
         status if !status.hears_leader => "is not in contact with a leader",
@@ -255,14 +255,14 @@ pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
 }
 
 /// Returns the voters that responded and are healthy.
-pub(crate) fn sound_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
-    let sound = answers.iter().filter(|status| lost(status).is_none()).map(|status| status.node_id);
+pub(crate) fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
+    let sound = answers.iter().filter(|status| unhealthy_reason(status).is_none()).map(|status| status.node_id);
     &voters(answers) & &sound.collect()
 }
 
 /// Finds a problem that node failures do not explain, or that stops the whole cluster. Returns its
 /// description and the next step.
-fn what_is_wrong(answers: &[GetStatusResponse]) -> Option<(String, &'static str)> {
+fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, &'static str)> {
     let without_cluster = answers.iter().find(|status| status.role() == NodeRole::Uninitialized);
     if answers.iter().all(|status| status.role() == NodeRole::Uninitialized) {
         return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME"));
@@ -322,7 +322,7 @@ pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatu
 
 pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
     let call = Call::read("reading the status");
-    let servers = Servers { addresses: vec![address.to_owned()], within, ..global.admins() };
+    let servers = Servers { addresses: vec![address.to_owned()], timeout: within, ..global.admins() };
     servers.call(&call, async |to| Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await).await
 }
 
@@ -387,15 +387,15 @@ mod tests {
             (vec![node(true)], 3, Some(Code::Unhealthy)),
         ];
         for (answers, asked, expected) in table {
-            assert_eq!(judge(&numbered(&answers), asked).err().map(|failure| failure.code), expected, "{answers:?}");
+            assert_eq!(assess(&numbered(&answers), asked).err().map(|failure| failure.code), expected, "{answers:?}");
         }
     }
 
     #[test]
     fn degraded_message_names_the_unhealthy_node() {
-        let told = in_a_word(judge(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
+        let told = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
         assert_eq!(told.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
-        let told = in_a_word(judge(&numbered(&[node(true)]), 3)).unwrap_err();
+        let told = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters");
     }
 
@@ -405,7 +405,7 @@ mod tests {
             let members: Vec<_> =
                 (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
             let answer = |node_id: &u64| GetStatusResponse { node_id: *node_id, members: members.clone(), ..node(true) };
-            in_a_word(judge(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
+            prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
                 .map_or_else(|told| told.message, |()| String::new())
         };
         assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters; at most 1 more may be lost");
@@ -421,7 +421,7 @@ mod tests {
     fn drained_or_lagging_node_is_not_healthy() {
         let drained = GetStatusResponse { draining: true, ..node(true) };
         let behind = GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
-        assert_eq!(sound_voters(&numbered(&[drained, node(true), behind])), [2].into());
+        assert_eq!(healthy_voters(&numbered(&[drained, node(true), behind])), [2].into());
     }
 
     #[test]

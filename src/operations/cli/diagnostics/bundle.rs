@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::clock;
-use crate::limits::{DEBUG_METRICS_APART_MAX, DEBUG_NODE_BYTES_MAX};
+use crate::limits::{DEBUG_METRICS_INTERVAL_MAX, DEBUG_NODE_BYTES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
@@ -45,7 +45,7 @@ pub(crate) struct BundleArgs {
     #[arg(long)]
     unredacted: bool,
     /// Interval between the two metrics samples from which rates can be computed; at most 5s
-    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = parse_apart)]
+    #[arg(long, value_name = "DURATION", default_value = "2s", value_parser = parse_metrics_interval)]
     metrics_apart: Duration,
 }
 
@@ -75,7 +75,7 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
     let bundle = Bundle::new(global, args, nodes, &silent);
     let path = args.file.clone().unwrap_or_else(|| PathBuf::from(format!("{}.tar.gz", bundle.name)));
     let bytes = bundle.write(&path).map_err(|error| cannot_write(&path, &error))?;
-    let not_asked: Vec<&u64> = bundle.members.difference(&bundle.asked).collect();
+    let not_asked: Vec<&u64> = bundle.members.difference(&bundle.included).collect();
     if !not_asked.is_empty() {
         eprintln!("members missing from the bundle: {not_asked:?}; pass the admin addresses of all members to --admin");
     }
@@ -84,7 +84,7 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
         vec![
             ("file", json!(path.display().to_string())),
             ("bytes", json!(bytes)),
-            ("nodes", json!(bundle.asked)),
+            ("nodes", json!(bundle.included)),
             ("silent", json!(silent.len())),
             ("redacted", json!(!args.unredacted)),
         ],
@@ -109,7 +109,7 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
             part.map_err(|_| broken_off(format!("no data received for {}", humantime::format_duration(global.timeout))))?;
         let Some(part) = part.map_err(|status| broken_off(status.message().to_owned()))? else { return Ok(files) };
         bytes += part.content.len();
-        if bytes > DEBUG_NODE_BYTES_MAX || !is_good_name(&part.name) {
+        if bytes > DEBUG_NODE_BYTES_MAX || !is_safe_name(&part.name) {
             return Err(broken_off(format!("{address} sent too much data or an invalid file name")));
         }
         files.entry(part.name).or_default().extend(part.content);
@@ -117,7 +117,7 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
 }
 
 /// Whether a file of this name stays inside the bundle's folder when it is unpacked.
-fn is_good_name(name: &str) -> bool {
+fn is_safe_name(name: &str) -> bool {
     let is_good = |part: &str| {
         !part.is_empty()
             && !part.starts_with('.')
@@ -134,7 +134,7 @@ struct Bundle {
     /// Files by their path in that folder.
     files: Files,
     /// Ids of the nodes in the bundle.
-    asked: BTreeSet<u64>,
+    included: BTreeSet<u64>,
     /// Ids of all members that those nodes know of.
     members: BTreeSet<u64>,
 }
@@ -143,17 +143,17 @@ impl Bundle {
     fn new(global: &Global, args: &BundleArgs, nodes: Vec<(String, Files)>, silent: &[(String, Failure)]) -> Self {
         let made_at = clock::unix_ms() / 1_000;
         let mut bundle =
-            Self { name: String::new(), made_at, files: Files::new(), asked: BTreeSet::new(), members: BTreeSet::new() };
+            Self { name: String::new(), made_at, files: Files::new(), included: BTreeSet::new(), members: BTreeSet::new() };
         let mut cluster = String::new();
         for (_, files) in nodes {
             let status: Value = files.get("status.json").and_then(|text| serde_json::from_slice(text).ok()).unwrap_or_default();
             let id = status["node_id"].as_u64().unwrap_or(0);
             bundle.members.extend(status["members"].as_array().into_iter().flatten().filter_map(|m| m["node_id"].as_u64()));
-            if let Some(name) = status["cluster_name"].as_str().filter(|name| !name.is_empty() && is_good_name(name)) {
+            if let Some(name) = status["cluster_name"].as_str().filter(|name| !name.is_empty() && is_safe_name(name)) {
                 cluster = format!("-{name}");
             }
             // A node that was listed twice is included once.
-            if bundle.asked.insert(id) {
+            if bundle.included.insert(id) {
                 bundle.files.extend(files.into_iter().map(|(name, content)| (format!("node-{id}/{name}"), content)));
             }
         }
@@ -179,7 +179,7 @@ impl Bundle {
             "made_at": time,
             "made_by": env!("CARGO_PKG_VERSION"),
             "redacted": !args.unredacted,
-            "nodes": self.asked,
+            "nodes": self.included,
             "members": self.members,
             "silent": told.collect::<Vec<_>>(),
             "files": files.collect::<serde_json::Map<_, _>>(),
@@ -209,12 +209,12 @@ fn cannot_write(path: &Path, error: &io::Error) -> Failure {
     Failure::new(Code::Failed, format!("cannot write {}: {error}", path.display()), next)
 }
 
-fn parse_apart(text: &str) -> Result<Duration, String> {
+fn parse_metrics_interval(text: &str) -> Result<Duration, String> {
     let given = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    if given <= DEBUG_METRICS_APART_MAX {
+    if given <= DEBUG_METRICS_INTERVAL_MAX {
         return Ok(given);
     }
-    Err(format!("must be 0s to {}", humantime::format_duration(DEBUG_METRICS_APART_MAX)))
+    Err(format!("must be 0s to {}", humantime::format_duration(DEBUG_METRICS_INTERVAL_MAX)))
 }
 
 #[cfg(test)]
@@ -224,10 +224,10 @@ mod tests {
     #[test]
     fn rejects_names_that_escape_the_folder() {
         for good in ["status.json", "rocksdb/log.LOG", "machine/pressure-cpu.txt"] {
-            assert!(is_good_name(good), "{good}");
+            assert!(is_safe_name(good), "{good}");
         }
         for bad in ["", "/etc/passwd", "../x", "a/../b", "a//b", "a/", ".profile", "a b", "a\\b"] {
-            assert!(!is_good_name(bad), "{bad}");
+            assert!(!is_safe_name(bad), "{bad}");
         }
     }
 }

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use futures_util::future::join_all;
 use serde_json::json;
 
-use crate::limits::LOG_FILTER_FOR_MAX;
+use crate::limits::LOG_FILTER_DURATION_MAX;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
@@ -44,7 +44,7 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
         }
         LogLevelCommand::Reset => Some(SetLogLevelRequest::default()),
     };
-    let told = join_all(global.admin.iter().map(|address| ask(global, address, set.as_ref()))).await;
+    let told = join_all(global.admin.iter().map(|address| get_or_set(global, address, set.as_ref()))).await;
     let (mut rows, mut failures) = (Vec::new(), Vec::new());
     for (address, level) in global.admin.iter().zip(told) {
         match level {
@@ -64,7 +64,7 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
 }
 
 /// Gets or sets the filter of one node. Both calls are safe to retry.
-async fn ask(global: &Global, address: &str, set: Option<&SetLogLevelRequest>) -> Result<LogLevel, Failure> {
+async fn get_or_set(global: &Global, address: &str, set: Option<&SetLogLevelRequest>) -> Result<LogLevel, Failure> {
     let servers = Servers { addresses: vec![address.to_owned()], ..global.admins() };
     let level = match set {
         None => {
@@ -97,8 +97,8 @@ fn describe(address: &str, level: &LogLevel) -> Record {
 
 fn parse_for(text: &str) -> Result<Duration, String> {
     let given = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    if (Duration::from_secs(1)..=LOG_FILTER_FOR_MAX).contains(&given) {
+    if (Duration::from_secs(1)..=LOG_FILTER_DURATION_MAX).contains(&given) {
         return Ok(given);
     }
-    Err(format!("must be 1s to {}", humantime::format_duration(LOG_FILTER_FOR_MAX)))
+    Err(format!("must be 1s to {}", humantime::format_duration(LOG_FILTER_DURATION_MAX)))
 }

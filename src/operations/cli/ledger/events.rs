@@ -70,7 +70,7 @@ pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure
             true => Failure { next: "resume with the `next` value of the last line read: --from NEXT".to_owned(), ..failure },
             false => failure,
         })?;
-        if print_until_broken_off(&mut answers, args.from, &mut next, &mut left).await.is_err() {
+        if print_until_interrupted(&mut answers, args.from, &mut next, &mut left).await.is_err() {
             // The reader has closed the pipe (`| head`), which is not an error.
             return Ok(());
         }
@@ -85,7 +85,7 @@ async fn watch(global: &Global, request: &WatchLedgerRequest) -> Result<Streamin
 
 /// # Errors
 /// Standard output is closed.
-async fn print_until_broken_off(
+async fn print_until_interrupted(
     answers: &mut Streaming<WatchLedgerResponse>,
     from: Position,
     next: &mut WatchLedgerRequest,

@@ -122,13 +122,13 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
     let columns = ["order_id", "account_id", "series", "quantity", "amount_idr", "state", "placed_at_ms", "paid_by"];
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = list.ask(async |to| Client::new(to.channel()).list_orders(to.request(request.clone())).await).await?;
+        let page = list.fetch_page(async |to| Client::new(to.channel()).list_orders(to.request(request.clone())).await).await?;
         list.mark = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &columns, args.common.limit, page).await?;
-    list.tell("orders", printed.as_ref());
+    list.print_summary("orders", printed.as_ref());
     Ok(())
 }
 
@@ -150,13 +150,14 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     let mut list = List::new(global, "listing payments");
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = list.ask(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        let page =
+            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
         list.mark = page.mark;
         let records = page.payments.into_iter().map(|payment| payment::describe(global.output, payment)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
-    list.tell("payments", printed.as_ref());
+    list.print_summary("payments", printed.as_ref());
     Ok(())
 }
 
@@ -172,7 +173,7 @@ impl List {
         Self { servers: global.admins(), call: Call::read(doing), mark: None }
     }
 
-    async fn ask<T>(&mut self, send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>) -> Result<T, Failure> {
+    async fn fetch_page<T>(&mut self, send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>) -> Result<T, Failure> {
         let keeper = RefCell::default();
         let page = self.servers.call(&self.call, async |to| {
             keeper.replace(vec![to.address().to_owned()]);
@@ -183,9 +184,9 @@ impl List {
         Ok(page)
     }
 
-    fn tell(&self, what: &str, printed: Option<&Printed>) {
+    fn print_summary(&self, what: &str, printed: Option<&Printed>) {
         let (Some(printed), Some(mark)) = (printed, self.mark) else { return };
-        let more = if printed.are_more { "; there are more" } else { "" };
+        let more = if printed.has_more { "; there are more" } else { "" };
         eprintln!("{} {what} as of log index {}{more}", printed.records, mark.read_index);
     }
 }

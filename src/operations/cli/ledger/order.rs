@@ -147,7 +147,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
         (Some(payment_id), Some(amount_idr)) => (payment_id, amount_idr),
         (payment_id, amount_idr) => {
             let order = get(global, args.order_id, false).await?.order.unwrap_or_default();
-            let payment_id = payment_id.map_or_else(|| only_payment(&order), Ok)?;
+            let payment_id = payment_id.map_or_else(|| default_payment_id(&order), Ok)?;
             (payment_id, amount_idr.unwrap_or(order.amount_idr))
         }
     };
@@ -184,7 +184,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
 ///
 /// # Errors
 /// Fails if another payment has already paid the order, because this one would be a second.
-fn only_payment(order: &Order) -> Result<String, Failure> {
+fn default_payment_id(order: &Order) -> Result<String, Failure> {
     match &order.paid_by {
         Some(other) if (other.gateway.as_str(), &other.payment_id) != (MANUAL, &order.order_id) => {
             let message = format!("the order was already paid by {}/{}: nothing was changed", other.gateway, other.payment_id);
@@ -267,10 +267,10 @@ mod tests {
     fn default_manual_payment_id_never_makes_a_second_payment() {
         let paid_by = |gateway: &str, payment_id: &str| {
             let name = PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
-            only_payment(&Order { order_id: "an-order".to_owned(), paid_by: Some(name), ..Order::default() })
+            default_payment_id(&Order { order_id: "an-order".to_owned(), paid_by: Some(name), ..Order::default() })
         };
         let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
-        assert_eq!(only_payment(&waits), Ok("an-order".to_owned()));
+        assert_eq!(default_payment_id(&waits), Ok("an-order".to_owned()));
         assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "a repeat");
         for (gateway, payment_id) in [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")] {
             assert_eq!(paid_by(gateway, payment_id).unwrap_err().code, Code::RefusedForSafety, "{gateway}/{payment_id}");

@@ -69,7 +69,7 @@ async fn list(global: &Global, limit: Option<u32>) -> Result<(), Failure> {
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let Some(printed) = pages::print(global.output, &COLUMNS, limit, page).await? else { return Ok(()) };
-    let more = if printed.are_more { "; these are the oldest, and there are more" } else { "" };
+    let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
     eprintln!("refunds due: {}, total {}{more}", printed.records, rupiah(sum));
     Ok(())
 }

@@ -119,15 +119,15 @@ async fn apply(global: &Global, order_id: Uuid, document: Sha256Digest) -> Resul
 }
 
 async fn get(global: &Global, code: String) -> Result<(), Failure> {
-    let answer = ask(global, &code, None).await?;
+    let answer = look_up(global, &code, None).await?;
     let status = answer.status();
     let missing = match status {
         SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided => None,
         SerialStatus::Unknown => Some("the code is genuine, but its stamp is not issued"),
-        SerialStatus::Forged | SerialStatus::Unspecified => Some(NEVER_GIVEN_OUT),
+        SerialStatus::Forged | SerialStatus::Unspecified => Some(NEVER_ISSUED),
     };
     if let Some(message) = missing {
-        return Err(Failure::new(Code::NotFound, message, READ_AGAIN));
+        return Err(Failure::new(Code::NotFound, message, CHECK_THE_CODE));
     }
     let mut record = vec![("code", json!(code)), ("series", json!(answer.series_code)), ("number", json!(answer.number))];
     record.extend(describe(answer));
@@ -135,10 +135,10 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
     Ok(())
 }
 
-const NEVER_GIVEN_OUT: &str = "this system never issued the code";
-const READ_AGAIN: &str = "check the code character by character";
+const NEVER_ISSUED: &str = "this system never issued the code";
+const CHECK_THE_CODE: &str = "check the code character by character";
 
-async fn ask(global: &Global, code: &str, document: Option<Sha256Digest>) -> Result<VerifySerialResponse, Failure> {
+async fn look_up(global: &Global, code: &str, document: Option<Sha256Digest>) -> Result<VerifySerialResponse, Failure> {
     let document_sha256 = document.map_or_else(Vec::new, |digest| digest.to_vec());
     let message = VerifySerialRequest { code: code.to_owned(), document_sha256, ..VerifySerialRequest::default() };
     let call = Call::read("looking up the code");
@@ -157,7 +157,7 @@ fn describe(answer: VerifySerialResponse) -> Record {
 }
 
 async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -> Result<(), Failure> {
-    let answer = ask(global, &code, document).await?;
+    let answer = look_up(global, &code, document).await?;
     let (status, document_matches) = (answer.status(), answer.document_matches);
     let mut record = vec![("code", json!(code))];
     record.extend(describe(answer));
@@ -178,8 +178,8 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
         (SerialStatus::Voided, _) => {
             ("the stamp is void, and not valid on any document", "its order was voided: see `stampede order get`")
         }
-        (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", READ_AGAIN),
-        _ => (NEVER_GIVEN_OUT, READ_AGAIN),
+        (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE),
+        _ => (NEVER_ISSUED, CHECK_THE_CODE),
     };
     Err(Failure::new(Code::VerificationFailed, message, next))
 }

@@ -40,7 +40,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
         let policy = terms_of(&settings::get(global).await?)?;
-        let loss = Loss::of(&order, &policy, now).map_err(|refusal| {
+        let loss = VoidPreview::of(&order, &policy, now).map_err(|refusal| {
             let refused = errors::Failure::refused(refusal, None).status();
             connection::refusal(&call, &refused)
         })?;
@@ -49,7 +49,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
             return Ok(loss.record());
         }
         if !args.yes {
-            agreed(output::ask("type yes to void the order:").as_deref())?;
+            require_yes(output::prompt("type yes to void the order:").as_deref())?;
         }
     } else if args.dry_run {
         return Ok(vec![("order_id", json!(order.order_id)), ("outcome", json!("was voided before"))]);
@@ -66,7 +66,7 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
 }
 
 /// Checks the reply to the prompt, which is `None` if there is no terminal.
-fn agreed(answer: Option<&str>) -> Result<(), Failure> {
+fn require_yes(answer: Option<&str>) -> Result<(), Failure> {
     let message = match answer {
         Some("yes") => return Ok(()),
         Some(_) => "not confirmed: nothing was changed",
@@ -85,7 +85,7 @@ fn terms_of(policy: &Policy) -> Result<PolicyTerms, Failure> {
 
 /// Consequences of a void.
 #[derive(Debug, PartialEq, Eq)]
-struct Loss {
+struct VoidPreview {
     order_id: String,
     /// The payment, its amount, and the part that is refunded.
     paid_by: String,
@@ -99,7 +99,7 @@ struct Loss {
     until_ms: u64,
 }
 
-impl Loss {
+impl VoidPreview {
     /// # Errors
     /// Returns the refusal that the ledger would give at `now_ms`.
     fn of(order: &Order, policy: &PolicyTerms, now_ms: i64) -> Result<Self, Refusal> {
@@ -148,7 +148,7 @@ impl Loss {
     }
 }
 
-impl fmt::Display for Loss {
+impl fmt::Display for VoidPreview {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (paid, back, kept) = (rupiah(self.paid_idr), rupiah(self.refund_idr), rupiah(self.kept_idr()));
         let last = (self.first_number + u64::from(self.stamps)).saturating_sub(1);
@@ -187,7 +187,7 @@ mod tests {
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let told = Loss::of(&issued(), &policy(), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
+        let told = VoidPreview::of(&issued(), &policy(), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10,001 (midtrans/p-1)",
             "Rp7,501 (75 %)",
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let of = |order: Order, at| Loss::of(&order, &policy(), at).unwrap_err();
+        let of = |order: Order, at| VoidPreview::of(&order, &policy(), at).unwrap_err();
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
         assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
@@ -210,9 +210,9 @@ mod tests {
 
     #[test]
     fn only_yes_confirms() {
-        assert!(agreed(Some("yes")).is_ok());
+        assert!(require_yes(Some("yes")).is_ok());
         for other in [None, Some(""), Some("y"), Some("no")] {
-            assert_eq!(agreed(other).unwrap_err().code, Code::RefusedForSafety, "{other:?}");
+            assert_eq!(require_yes(other).unwrap_err().code, Code::RefusedForSafety, "{other:?}");
         }
     }
 }

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_PAUSE, WEBHOOK_BODY_BYTES_MAX};
+use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, WEBHOOK_BODY_BYTES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
@@ -43,7 +43,7 @@ pub(crate) enum WebhookCommand {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Kept {
+struct SavedNotification {
     gateway: String,
     #[serde(default)]
     headers: BTreeMap<String, String>,
@@ -51,21 +51,21 @@ struct Kept {
 }
 
 /// Headers that describe the original connection rather than the notification.
-const HEADERS_OF_THE_CONNECTION: [HeaderName; 5] =
+const CONNECTION_HEADERS: [HeaderName; 5] =
     [header::HOST, header::CONNECTION, header::CONTENT_LENGTH, header::TRANSFER_ENCODING, header::EXPECT];
 
 /// Validated notification, ready to be sent to any node.
-struct Sendable {
+struct Notification {
     gateway: String,
     path: PathAndQuery,
     headers: HeaderMap,
     body: Bytes,
 }
 
-impl Sendable {
+impl Notification {
     /// # Errors
     /// Describes the part that is not valid in an HTTP request.
-    fn new(kept: Kept) -> Result<Self, String> {
+    fn new(kept: SavedNotification) -> Result<Self, String> {
         let path = format!("/v1/webhooks/{}", kept.gateway).parse();
         let path = path.map_err(|_| format!("gateway {:?} is not valid in a URL path", kept.gateway))?;
         let mut headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
@@ -73,7 +73,7 @@ impl Sendable {
             let known = HeaderName::from_bytes(name.as_bytes()).map_err(|_| format!("{name:?} is not a valid header name"))?;
             // Do not show the value: it may be a secret.
             let value = HeaderValue::from_str(value).map_err(|_| format!("header {name:?} has an invalid value"))?;
-            if !HEADERS_OF_THE_CONNECTION.contains(&known) {
+            if !CONNECTION_HEADERS.contains(&known) {
                 headers.insert(known, value);
             }
         }
@@ -120,7 +120,7 @@ async fn replay(
             continue;
         }
         let kept = serde_json::from_str(&text).map_err(|error| error.to_string());
-        let notice = kept.and_then(Sendable::new).map_err(|why| {
+        let notice = kept.and_then(Notification::new).map_err(|why| {
             let message = format!("line {line} is not a valid notification: {why}");
             Failure::new(Code::Usage, message, "fix the line and run the command again: resending earlier lines has no effect")
         })?;
@@ -139,7 +139,7 @@ async fn replay(
 }
 
 /// Retries until a node returns a status other than 503, or the timeout expires.
-async fn send(global: &Global, addresses: &[String], notice: &Sendable) -> Result<(StatusCode, Value), Failure> {
+async fn send(global: &Global, addresses: &[String], notice: &Notification) -> Result<(StatusCode, Value), Failure> {
     let deadline = Instant::now() + global.timeout;
     let mut last = String::new();
     loop {
@@ -152,7 +152,7 @@ async fn send(global: &Global, addresses: &[String], notice: &Sendable) -> Resul
                 Err(_) => break,
             }
         }
-        if Instant::now() + CLI_RETRY_PAUSE >= deadline {
+        if Instant::now() + CLI_RETRY_DELAY >= deadline {
             let message = format!("no node accepted the notification within {:?}: {last}", global.timeout);
             return Err(Failure::new(
                 Code::Unreachable,
@@ -160,13 +160,13 @@ async fn send(global: &Global, addresses: &[String], notice: &Sendable) -> Resul
                 "specify the nodes with --webhook and run the command again: it is safe to repeat",
             ));
         }
-        sleep(CLI_RETRY_PAUSE).await;
+        sleep(CLI_RETRY_DELAY).await;
     }
 }
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-async fn post(address: &str, notice: &Sendable) -> Result<(StatusCode, Value), AnyError> {
+async fn post(address: &str, notice: &Notification) -> Result<(StatusCode, Value), AnyError> {
     let stream = timeout(CLI_CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);

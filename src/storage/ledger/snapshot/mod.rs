@@ -39,7 +39,7 @@ use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
-use crate::storage::files::{create_dir, io, names_in, off_the_workers, read_file, remove_dir, replace_file, sync_dir};
+use crate::storage::files::{create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir};
 use crate::storage::format::{FORMAT_VERSION, check_format};
 use crate::storage::{LedgerMeta, StorageError, crash_point};
 
@@ -63,7 +63,7 @@ struct Shared {
     /// The directory is deleted when the last clone is dropped.
     retired: AtomicBool,
     /// Its records were verified against its digest. Locked during the verification.
-    is_counted: Mutex<bool>,
+    digest_verified: Mutex<bool>,
 }
 
 impl Drop for Shared {
@@ -83,7 +83,7 @@ fn remove(dir: &Path) {
         tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired snapshot");
         return;
     }
-    off_the_workers(move || {
+    spawn_blocking_or_run(move || {
         // Sync the rename first, so that a power cut cannot restore the old name on a partly
         // deleted directory.
         let renamed = aside.parent().map_or(Ok(()), sync_dir);
@@ -98,8 +98,13 @@ impl RocksSnapshot {
     fn new(dir: PathBuf, manifest: SnapshotManifest, retired: bool) -> Result<Self, StorageError> {
         let meta = manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
         let meta = meta_from_proto(meta)?;
-        let shared =
-            Shared { dir: Mutex::new(dir), manifest, meta, retired: AtomicBool::new(retired), is_counted: Mutex::new(false) };
+        let shared = Shared {
+            dir: Mutex::new(dir),
+            manifest,
+            meta,
+            retired: AtomicBool::new(retired),
+            digest_verified: Mutex::new(false),
+        };
         Ok(Self { shared: Arc::new(shared) })
     }
 
@@ -136,7 +141,7 @@ impl RocksSnapshot {
         create_dir(target)?;
         for file in &self.manifest().files {
             let (from, to) = (dir.join(&file.name), target.join(&file.name));
-            if describe(&from, &file.name)? != *file {
+            if hash_file(&from, &file.name)? != *file {
                 return Err(corrupt(
                     &format!("snapshot {}", self.name()),
                     format_args!("{} differs from the manifest", file.name),
@@ -164,7 +169,7 @@ fn name_of(meta: &LedgerMeta) -> String {
 }
 
 /// Computes the size and hash of a file on disk.
-fn describe(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
+fn hash_file(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
     let file = File::open(path).map_err(|error| corrupt("snapshot", format_args!("{name}: {error}")))?;
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(&file).map_err(io("read a snapshot's file"))?;
@@ -188,7 +193,7 @@ impl Snapshots {
     pub(crate) fn open(dir: &Path) -> Result<Self, StorageError> {
         create_dir(dir)?;
         let mut kept = Vec::new();
-        for name in names_in(dir)? {
+        for name in list_dir(dir)? {
             let path = dir.join(&name);
             if [BUILDING, INCOMING, REMOVING].iter().any(|prefix| name.starts_with(prefix)) {
                 remove_dir(&path)?;
@@ -197,7 +202,7 @@ impl Snapshots {
             let what = format!("snapshot {name}");
             let bytes = read_file(&path.join(MANIFEST))?.ok_or_else(|| corrupt(&what, "its manifest is missing"))?;
             let manifest = SnapshotManifest::decode(bytes.as_slice()).map_err(|error| corrupt(&what, error))?;
-            acceptable(&manifest)?;
+            validate_manifest(&manifest)?;
             let snapshot = RocksSnapshot::new(path, manifest, false)?;
             if snapshot.name() != name {
                 return Err(corrupt(&what, format_args!("its manifest describes snapshot {}", snapshot.name())));
@@ -206,7 +211,7 @@ impl Snapshots {
         }
         let snapshots =
             Self { dir: dir.to_owned(), kept: Mutex::default(), next: AtomicU64::new(0), finishing: Mutex::new(()) };
-        snapshots.keep(kept);
+        snapshots.retain_newest(kept);
         Ok(snapshots)
     }
 
@@ -214,13 +219,13 @@ impl Snapshots {
         lock(&self.kept).last().cloned()
     }
 
-    fn fresh(&self, prefix: &str) -> PathBuf {
+    fn temporary_path(&self, prefix: &str) -> PathBuf {
         self.dir.join(format!("{prefix}{}", self.next.fetch_add(1, Ordering::Relaxed)))
     }
 
     /// Returns an unused path for the next checkpoint.
     pub(crate) fn building_path(&self) -> PathBuf {
-        self.fresh(BUILDING)
+        self.temporary_path(BUILDING)
     }
 
     /// Turns the checkpoint in `building` into a snapshot.
@@ -231,9 +236,9 @@ impl Snapshots {
             return Ok(same);
         }
         let mut files = Vec::new();
-        for name in names_in(building)? {
+        for name in list_dir(building)? {
             let path = building.join(&name);
-            files.push(describe(&path, &name)?);
+            files.push(hash_file(&path, &name)?);
             File::open(&path).and_then(|file| file.sync_all()).map_err(io("sync a snapshot's file"))?;
         }
         sync_dir(building)?;
@@ -246,13 +251,13 @@ impl Snapshots {
         sync_dir(&self.dir)?;
         crash_point::reach("snapshot.build.after_rename");
         let snapshot = RocksSnapshot::new(dir, manifest, false)?;
-        self.keep([snapshot.clone()]);
+        self.retain_newest([snapshot.clone()]);
         Ok(snapshot)
     }
 
     pub(crate) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
-        acceptable(&manifest)?;
-        SnapshotReceiver::create(self.fresh(INCOMING), manifest)
+        validate_manifest(&manifest)?;
+        SnapshotReceiver::create(self.temporary_path(INCOMING), manifest)
     }
 
     /// Renames an installed snapshot into place and retains it.
@@ -267,7 +272,7 @@ impl Snapshots {
         *dir = path;
         drop(dir);
         snapshot.shared.retired.store(false, Ordering::Relaxed);
-        self.keep([snapshot.clone()]);
+        self.retain_newest([snapshot.clone()]);
         Ok(())
     }
 
@@ -276,7 +281,7 @@ impl Snapshots {
     }
 
     /// Adds `more`, retains the newest snapshots and retires the rest.
-    fn keep(&self, more: impl IntoIterator<Item = RocksSnapshot>) {
+    fn retain_newest(&self, more: impl IntoIterator<Item = RocksSnapshot>) {
         let mut kept = lock(&self.kept);
         kept.extend(more);
         // A slow build may finish after a newer snapshot was installed.
@@ -299,7 +304,7 @@ fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), Storage
 }
 
 /// Validates a manifest. It may come from a peer, and its file names become paths.
-fn acceptable(manifest: &SnapshotManifest) -> Result<(), StorageError> {
+fn validate_manifest(manifest: &SnapshotManifest) -> Result<(), StorageError> {
     check_format("the snapshot", manifest.format_version)?;
     let refuse = |cause: String| Err(corrupt("snapshot manifest", cause));
     if manifest.files.len() > limits::SNAPSHOT_FILES_MAX {

@@ -41,7 +41,7 @@ impl RocksSnapshot {
     fn send_to(&self, chunks: &mpsc::Sender<Result<Bytes, StorageError>>) -> Result<(), StorageError> {
         let mut all_left: u64 = self.manifest().files.iter().map(|file| file.size_bytes).sum();
         for file in &self.manifest().files {
-            let read_failed = |error| self.unread(file, error);
+            let read_failed = |error| self.read_error(file, error);
             let mut reader = File::open(self.dir().join(&file.name)).map_err(read_failed)?;
             let mut hasher = blake3::Hasher::new();
             let mut left = file.size_bytes;
@@ -53,11 +53,11 @@ impl RocksSnapshot {
                 hasher.update(&chunk);
                 left -= size as u64;
                 if left == 0 && hasher.finalize().as_bytes() != file.blake3.as_ref() {
-                    return Err(self.damaged(file, "it differs from the manifest"));
+                    return Err(self.corrupt_file_error(file, "it differs from the manifest"));
                 }
                 all_left -= size as u64;
                 if all_left == 0 {
-                    self.count_records()?;
+                    self.verify_digest()?;
                 }
                 if chunks.blocking_send(Ok(chunk.into())).is_err() {
                     return Ok(());
@@ -69,8 +69,8 @@ impl RocksSnapshot {
 
     /// Verifies the state digest, once per snapshot. A record that was corrupted before the build
     /// passes every file checksum, and would stop each node that installs the snapshot.
-    fn count_records(&self) -> Result<(), StorageError> {
-        let mut is_counted = lock(&self.shared.is_counted);
+    fn verify_digest(&self) -> Result<(), StorageError> {
+        let mut is_counted = lock(&self.shared.digest_verified);
         if !*is_counted {
             let (promised, scanned) = (self.meta().digest, digest_of_checkpoint(&self.dir())?);
             if scanned != promised {
@@ -82,15 +82,15 @@ impl RocksSnapshot {
         Ok(())
     }
 
-    fn unread(&self, file: &SnapshotFile, error: std::io::Error) -> StorageError {
+    fn read_error(&self, file: &SnapshotFile, error: std::io::Error) -> StorageError {
         match error.kind() {
             // The manifest was written after the file, so a missing or short file is corruption.
-            ErrorKind::NotFound | ErrorKind::UnexpectedEof => self.damaged(file, error),
+            ErrorKind::NotFound | ErrorKind::UnexpectedEof => self.corrupt_file_error(file, error),
             _ => io("read a snapshot's file")(error),
         }
     }
 
-    fn damaged(&self, file: &SnapshotFile, cause: impl Display) -> StorageError {
+    fn corrupt_file_error(&self, file: &SnapshotFile, cause: impl Display) -> StorageError {
         corrupt(&format!("{} of snapshot {}", file.name, self.name()), cause)
     }
 }
@@ -98,7 +98,7 @@ impl RocksSnapshot {
 /// An incoming snapshot. Dropping it before [`Self::finish`] removes its files.
 pub struct SnapshotReceiver {
     /// `None` while a blocking thread uses it, and permanently after an error.
-    receiving: Option<Receiving>,
+    receiving: Option<Transfer>,
 }
 
 impl SnapshotReceiver {
@@ -106,8 +106,8 @@ impl SnapshotReceiver {
         create_dir(&dir)?;
         // It starts out retired: the last handle deletes the directory unless an install adopts it.
         let snapshot = RocksSnapshot::new(dir, manifest, true)?;
-        let mut receiving = Receiving { snapshot, index: 0, open: None };
-        receiving.skip_to_bytes()?;
+        let mut receiving = Transfer { snapshot, index: 0, open: None };
+        receiving.create_empty_files()?;
         Ok(Self { receiving: Some(receiving) })
     }
 
@@ -131,24 +131,24 @@ impl SnapshotReceiver {
         tokio::task::spawn_blocking(move || receiving.finish()).await.map_err(io("receive a snapshot"))?
     }
 
-    fn take(&mut self) -> Result<Receiving, StorageError> {
+    fn take(&mut self) -> Result<Transfer, StorageError> {
         self.receiving.take().ok_or_else(|| corrupt("received snapshot", "the transfer has already failed"))
     }
 }
 
-struct Receiving {
+struct Transfer {
     snapshot: RocksSnapshot,
     /// The manifest index of the file that the next byte belongs to.
     index: usize,
-    open: Option<Incoming>,
+    open: Option<IncomingFile>,
 }
 
-struct Incoming {
+struct IncomingFile {
     file: File,
     hasher: blake3::Hasher,
 }
 
-impl Receiving {
+impl Transfer {
     fn current(&self) -> Option<&SnapshotFile> {
         self.snapshot.manifest().files.get(self.index)
     }
@@ -168,20 +168,20 @@ impl Receiving {
             return Ok(());
         }
         // A chunk that spans into the next file makes this one too long, which fails the check.
-        close(&incoming, &expected)?;
+        verify_and_sync(&incoming, &expected)?;
         self.index += 1;
-        self.skip_to_bytes()
+        self.create_empty_files()
     }
 
-    fn create(&self, name: &str) -> Result<Incoming, StorageError> {
+    fn create(&self, name: &str) -> Result<IncomingFile, StorageError> {
         let file = fs::OpenOptions::new().write(true).create_new(true).open(self.snapshot.dir().join(name));
-        Ok(Incoming { file: file.map_err(io("create a snapshot's file"))?, hasher: blake3::Hasher::new() })
+        Ok(IncomingFile { file: file.map_err(io("create a snapshot's file"))?, hasher: blake3::Hasher::new() })
     }
 
     /// Creates any empty files that come next, because they have no chunks.
-    fn skip_to_bytes(&mut self) -> Result<(), StorageError> {
+    fn create_empty_files(&mut self) -> Result<(), StorageError> {
         while let Some(empty) = self.current().filter(|file| file.size_bytes == 0).cloned() {
-            close(&self.create(&empty.name)?, &empty)?;
+            verify_and_sync(&self.create(&empty.name)?, &empty)?;
             self.index += 1;
         }
         Ok(())
@@ -198,7 +198,7 @@ impl Receiving {
     }
 }
 
-fn close(incoming: &Incoming, expected: &SnapshotFile) -> Result<(), StorageError> {
+fn verify_and_sync(incoming: &IncomingFile, expected: &SnapshotFile) -> Result<(), StorageError> {
     let hash = incoming.hasher.finalize();
     if incoming.hasher.count() != expected.size_bytes || hash.as_bytes() != expected.blake3.as_ref() {
         return Err(corrupt("received snapshot", format_args!("{} differs from the manifest", expected.name)));

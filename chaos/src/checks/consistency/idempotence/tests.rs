@@ -3,9 +3,10 @@
 use smallvec::SmallVec;
 
 use super::*;
+use crate::checks::case::groups;
 use crate::checks::evidence::Answered;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, call, judged, lot, name, pay, place, refused, serials, unknown, written,
+    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard, unknown, written,
 };
 use crate::history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
@@ -29,7 +30,7 @@ fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
 
 /// Returns the number of items checked, and the ops that each violation names.
 fn same_id(called: &[(Request, Outcome)]) -> (u64, Vec<Vec<u64>>) {
-    let finding = judged(&Evidence::default(), &lot(calls(called)), same_id_same_answer);
+    let finding = run_check(&Evidence::default(), &shard(calls(called)), same_id_same_response);
     (finding.checked, finding.shown.into_iter().map(|shown| shown.ops).collect())
 }
 
@@ -63,7 +64,7 @@ fn late_response_belongs_to_the_same_call() {
     let mut ops = calls(&[(place(3), placed(5))]);
     let late = Answered { is_late: true, ..ops[0].answers[0].clone() };
     ops[0].answers.push(late);
-    let finding = judged(&Evidence::default(), &lot(ops), same_id_same_answer);
+    let finding = run_check(&Evidence::default(), &shard(ops), same_id_same_response);
     assert_eq!((finding.checked, finding.violations), (1, 0));
 }
 
@@ -73,8 +74,8 @@ fn violation_says_when_only_the_codes_differ() {
         |log_index, number, code: &str| written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() });
     let names_codes = |second| {
         let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
-        let both = lot(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
-        judged(&Evidence::default(), &both, same_id_same_answer).shown[0].text.ends_with("with different codes")
+        let both = shard(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
+        run_check(&Evidence::default(), &both, same_id_same_response).shown[0].text.ends_with("with different codes")
     };
     assert_eq!([stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes), [true, false, false]);
 }
@@ -98,8 +99,8 @@ fn omitted_codes_do_not_make_responses_differ() {
     ] {
         let both = [written(5, one.clone()), written(5, two.clone()), written(6, two.clone())];
         let both = both.map(|outcome| if let Outcome::Written(written) = outcome { written } else { unreachable!() });
-        assert_eq!(same_answer(&both[0], &both[1]), expected, "{one:?} {two:?}");
-        assert!(!same_answer(&both[0], &both[2]), "at another place: {one:?} {two:?}");
+        assert_eq!(same_response(&both[0], &both[1]), expected, "{one:?} {two:?}");
+        assert!(!same_response(&both[0], &both[2]), "at another place: {one:?} {two:?}");
     }
 }
 
@@ -143,7 +144,7 @@ fn accepted_notification_is_never_refused_later() {
     evidence.log.hole = Some("there is none".into());
     for (other, violations) in [(replayed(accepted.clone()), 0), (refused("PAYMENT_ID_REUSED"), 1)] {
         let ops = calls(&[(pay("one"), accepted.clone()), (pay("one"), other.clone())]);
-        assert_eq!(judged(&evidence, &lot(ops), one_effect_a_notice).violations, violations, "{other:?}");
+        assert_eq!(run_check(&evidence, &shard(ops), one_effect_per_notification).violations, violations, "{other:?}");
     }
 }
 
@@ -156,7 +157,7 @@ fn forged_notification_is_never_accepted() {
         // Without a log, nothing is compared with it.
         let mut evidence = Evidence::default();
         evidence.log.hole = Some("there is none".into());
-        let finding = judged(&evidence, &lot(ops), one_effect_a_notice);
+        let finding = run_check(&evidence, &shard(ops), one_effect_per_notification);
         assert_eq!((finding.checked, finding.violations), (1, violations), "{outcome:?}");
     }
 }
@@ -169,6 +170,10 @@ fn notification_is_looked_up_only_within_a_complete_log() {
         evidence.log.first_index = 6;
         evidence.log.hole = hole.map(String::from);
         let ops = calls(&[(pay("one"), written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }))]);
-        assert_eq!(judged(&evidence, &lot(ops), one_effect_a_notice).violations, violations, "{hole:?} {log_index}");
+        assert_eq!(
+            run_check(&evidence, &shard(ops), one_effect_per_notification).violations,
+            violations,
+            "{hole:?} {log_index}"
+        );
     }
 }

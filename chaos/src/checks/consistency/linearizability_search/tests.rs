@@ -210,7 +210,7 @@ fn search_covers_unknown_calls_and_a_sample() {
     let done = || cancelled().1;
     for (order, outcome, expected) in [(sampled(100), done(), 1), (sampled(99), done(), 0), (sampled(99), unknown(), 1)] {
         let mut finding = Finding::default();
-        orders_can_be_explained(&ops(order, outcome), &mut finding);
+        search_orders(&ops(order, outcome), &mut finding);
         assert_eq!(finding.checked, expected, "{order:?}");
     }
     let mut finding = Finding::default();
@@ -218,7 +218,7 @@ fn search_covers_unknown_calls_and_a_sample() {
         let order = sampled(if consistency == Consistency::Stale { 100 } else { 200 });
         call(1, [0, 5], Request::GetOrder { order, consistency }, read(ReadAnswer::Absent))
     });
-    orders_can_be_explained(&reads, &mut finding);
+    search_orders(&reads, &mut finding);
     assert_eq!((finding.checked, finding.violations), (1, 0), "a stale read is not searched");
 }
 
@@ -228,7 +228,7 @@ fn order_with_too_many_calls_is_inconclusive() {
         let mut called = vec![placed(); count - 1];
         called.push((pay("one"), unknown()));
         let mut finding = Finding::default();
-        orders_can_be_explained(&in_turn(&called), &mut finding);
+        search_orders(&in_turn(&called), &mut finding);
         let finding = finding.conclude();
         assert_eq!((finding.checked, finding.inconclusive.len()), (checked, usize::from(checked == 0)), "{count} calls");
     }

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::checks::evidence::Evidence;
-use crate::checks::fixtures::{AMOUNT_IDR, ORDER, at, call, judged, lot, name, pay, place, read, refused, unknown, written};
+use crate::checks::fixtures::{
+    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard, unknown, written,
+};
 use crate::history::{Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer};
 use crate::model::{Answer, Reply};
 
@@ -26,9 +28,9 @@ fn command(is_replay: bool) -> Command {
 fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl FnOnce(&mut Evidence)) -> (u64, usize) {
     let mut evidence = Evidence { shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(), ..Evidence::default() };
     alter(&mut evidence);
-    let mut lot = lot(op.into_iter().collect());
+    let mut lot = shard(op.into_iter().collect());
     lot.commands = vec![command];
-    let finding = judged(&evidence, &lot, refused_had_no_effect);
+    let finding = run_check(&evidence, &lot, refused_had_no_effect);
     (finding.violations, finding.inconclusive.len())
 }
 
@@ -83,9 +85,9 @@ fn incomplete_history_is_inconclusive() {
 fn violation_says_why_no_call_is_the_cause() {
     let texts = |op: Option<Op>, is_replay, shown_ns: Option<u64>| {
         let shown = shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect();
-        let mut lot = lot(op.into_iter().collect());
+        let mut lot = shard(op.into_iter().collect());
         lot.commands = vec![command(is_replay)];
-        let finding = judged(&Evidence { shown, ..Evidence::default() }, &lot, refused_had_no_effect);
+        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &lot, refused_had_no_effect);
         finding.shown.into_iter().map(|shown| shown.text).collect::<Vec<_>>().join("\n")
     };
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
@@ -104,7 +106,7 @@ fn violation_says_why_no_call_is_the_cause() {
 }
 
 fn refusals_of(op: Op) -> u64 {
-    judged(&Evidence::default(), &lot(vec![op]), refused_had_no_effect).violations
+    run_check(&Evidence::default(), &shard(vec![op]), refused_had_no_effect).violations
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::*;
 use crate::checks::evidence::{Answered, Evidence};
 use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, at, call, judged, lot, name, order, pay, payment, place, refund, unknown, written,
+    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard, unknown, written,
 };
 use crate::history::{
     Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason, RefundSeen, RunFacts,
@@ -45,7 +45,7 @@ fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcom
 /// followed by `others`.
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
     let given_up = call(1, ms([10, 20]), place(3), unknown());
-    let finding = judged(&evidence(), &lot([vec![given_up], others].concat()), unknowns_become_known);
+    let finding = run_check(&evidence(), &shard([vec![given_up], others].concat()), unknowns_become_known);
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
@@ -59,9 +59,10 @@ fn fresh_write_delay_at_one_node_is_not_counted() {
 
 #[test]
 fn absence_is_not_final_without_a_fresh_write() {
-    let lot = lot(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
+    let lot =
+        shard(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
     let doubts = |fresh_write_ns| {
-        judged(&Evidence { fresh_write_ns, ..evidence() }, &lot, unknowns_become_known).conclude().inconclusive.len()
+        run_check(&Evidence { fresh_write_ns, ..evidence() }, &lot, unknowns_become_known).conclude().inconclusive.len()
     };
     assert_eq!([Some(FRESH_MS * MS), None].map(doubts), [0, 1]);
 }
@@ -96,7 +97,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 fn messages_describe_late_and_unresolved_outcomes() {
     let told = |others: Vec<Op>| {
         let given_up = call(1, ms([10, 20]), place(3), unknown());
-        let finding = judged(&evidence(), &lot([vec![given_up], others].concat()), unknowns_become_known);
+        let finding = run_check(&evidence(), &shard([vec![given_up], others].concat()), unknowns_become_known);
         finding.shown.into_iter().map(|shown| shown.text).chain(finding.inconclusive).collect::<Vec<_>>().join("; ")
     };
     let question = |outcome| asked(Purpose::Ask, [200, 210], (look(ReadAnswer::Absent).0, outcome));
@@ -121,7 +122,7 @@ fn bound_counts_from_heal_call_end_or_lookup() {
     let given_up_at = |ended_ms: u64, known_ms: u64| {
         let given_up = call(1, ms([10, ended_ms]), place(3), unknown());
         let told = asked(Purpose::Retry, [ended_ms, known_ms], absent());
-        judged(&evidence(), &lot(vec![given_up, told]), unknowns_become_known).violations
+        run_check(&evidence(), &shard(vec![given_up, told]), unknowns_become_known).violations
     };
     assert_eq!((given_up_at(1_000, 1_500), given_up_at(1_000, 1_501)), (0, 1));
 }
@@ -131,14 +132,14 @@ fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
     let mut late = call(1, ms([10, 20]), place(3), unknown());
     let outcome = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
     late.answers.push(Answered { at_ns: 90 * MS, outcome, is_late: true });
-    assert_eq!(judged(&evidence(), &lot(vec![late.clone()]), unknowns_become_known).inconclusive.len(), 0);
+    assert_eq!(run_check(&evidence(), &shard(vec![late.clone()]), unknowns_become_known).inconclusive.len(), 0);
     let stamp = call(1, ms([10, 20]), Request::StampDocument { order: ORDER, document: [7; 32] }, unknown());
     let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
-    assert_eq!(judged(&evidence(), &lot(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
+    assert_eq!(run_check(&evidence(), &shard(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
     // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
     let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
-    assert_eq!(judged(&evidence(), &lot(vec![done, lost_read]), unknowns_become_known).checked, 0);
+    assert_eq!(run_check(&evidence(), &shard(vec![done, lost_read]), unknowns_become_known).checked, 0);
 }
 
 #[test]
@@ -160,7 +161,7 @@ fn each_kind_of_write_is_resolved_by_its_record() {
     ] {
         let given_up = call(1, ms([10, 20]), request.clone(), unknown());
         let told = asked(Purpose::Ask, [200, 210], (question, outcome));
-        let finding = judged(&evidence(), &lot(vec![given_up, told]), unknowns_become_known);
+        let finding = run_check(&evidence(), &shard(vec![given_up, told]), unknowns_become_known);
         assert_eq!((finding.checked, finding.inconclusive.len()), (1, 0), "{request:?}");
     }
 }
@@ -183,9 +184,9 @@ fn came_after(request: Request, asked_ms: u64, (question, answer): (Request, Rea
 fn came_as(request: Request, asked_ms: u64, (question, answer): (Request, ReadAnswer), command: Command) -> u64 {
     let given_up = call(1, ms([10, 20]), request, unknown());
     let read = Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let mut lot = lot(vec![given_up, asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read))]);
+    let mut lot = shard(vec![given_up, asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read))]);
     lot.commands = vec![command];
-    judged(&evidence(), &lot, unknowns_become_known).violations
+    run_check(&evidence(), &lot, unknowns_become_known).violations
 }
 
 #[test]
@@ -206,9 +207,9 @@ fn write_absent_after_a_fresh_write_never_appears() {
     let done = call(1, ms([10, 20]), CANCEL, written(6, WriteAnswer::Cancelled));
     let waits = look(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment))));
     let given_up = call(3, ms([10, 20]), place(3), unknown());
-    let mut lot = lot(vec![done, asked(Purpose::Ask, [200, 210], waits), given_up]);
+    let mut lot = shard(vec![done, asked(Purpose::Ask, [200, 210], waits), given_up]);
     lot.commands = vec![command(CANCEL, false, Answer::Cancelled)];
-    assert_eq!(judged(&evidence(), &lot, unknowns_become_known).violations, 0);
+    assert_eq!(run_check(&evidence(), &lot, unknowns_become_known).violations, 0);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::*;
 use crate::checks::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, serials};
 use crate::history::{OrderSeen, SerialsSeen};
 
-fn held(seen: &OrderSeen) -> (Held, u64) {
+fn held(seen: &OrderSeen) -> (SerialCounts, u64) {
     let (mut accounts, mut finding) = (Accounts::default(), Finding::default());
     held_by_orders(1, 9, &records(std::slice::from_ref(seen), &[], &[]), &mut accounts, &mut finding);
     (accounts.0.remove(&(1, SERIES)).expect("of the order's series"), finding.violations)
@@ -33,14 +33,14 @@ fn counts_merge_across_shards_per_node() {
     }
     accounts.merge(of(2, OrderState::Issued));
     let sums =
-        |node| accounts.0.get(&(node, SERIES)).map(|held| (held.issued, held.voided, held.reserved, held.given_out.len()));
+        |node| accounts.0.get(&(node, SERIES)).map(|held| (held.issued, held.voided, held.reserved, held.allocated.len()));
     assert_eq!((sums(1), sums(2)), (Some((12, 6, 6, 6)), Some((3, 0, 0, 1))));
 }
 
 /// Counts violations for a series with one issued, one voided and one unpaid order.
 fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
     let given_out = given_out.iter().map(|first| (*first, QUANTITY)).collect();
-    let held = Held { given_out, issued: 3, voided: 3, reserved: 3 };
+    let held = SerialCounts { allocated: given_out, issued: 3, voided: 3, reserved: 3 };
     let mut series = Series {
         series_code: "A24".into(),
         first_number: FIRST_NUMBER,

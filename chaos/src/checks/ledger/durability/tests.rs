@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, at, call, judged, lot, name, order, pay, payment, place, records, refund, scan, serials, written,
+    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund, run_check, scan, serials, shard,
+    written,
 };
 use crate::history::{OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen};
 use crate::proto::admin::Series;
@@ -13,7 +14,7 @@ const PLACED: WriteAnswer = WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expire
 fn is_lost_of(scan: &Scan, records: &ScanRecords, request: Request, log_index: u64, answer: WriteAnswer) -> bool {
     let op = call(1, [1, 2], request, written(log_index, answer));
     let Outcome::Written(written) = &op.answers[0].outcome else { unreachable!() };
-    what_is_lost(scan, records, &op, written).is_some()
+    find_loss(scan, records, &op, written).is_some()
 }
 
 fn is_lost(records: &ScanRecords, request: Request, log_index: u64, answer: WriteAnswer) -> bool {
@@ -149,9 +150,9 @@ fn lacking(log_index: u64) -> Finding {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) }], &[], &[]);
-    let mut lot = lot(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
+    let mut lot = shard(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
     lot.scans = [(1, there)].into_iter().collect();
-    judged(&evidence, &lot, no_acknowledged_op_is_lost)
+    run_check(&evidence, &lot, no_acknowledged_op_is_lost)
 }
 
 #[test]
@@ -171,9 +172,9 @@ fn lagging_replica_is_checked_up_to_its_index() {
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(4), ..order(OrderState::Cancelled) }], &[], &[]);
     let cancel = call(1, [1, 2], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled));
-    let mut lot = lot(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
+    let mut lot = shard(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
     lot.scans = [(1, there)].into_iter().collect();
-    let finding = judged(&evidence, &lot, no_acknowledged_op_is_lost);
+    let finding = run_check(&evidence, &lot, no_acknowledged_op_is_lost);
     assert_eq!((finding.violations, finding.inconclusive.len()), (1, 1), "{finding:?}");
     assert_eq!(finding.shown[0].ops, [2]);
 }

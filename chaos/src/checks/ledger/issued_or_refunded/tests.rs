@@ -13,7 +13,7 @@ fn ops(called: &[(Request, Outcome)]) -> Vec<Op> {
 /// The ops that each violation names.
 fn broken_by(called: &[(Request, Outcome)]) -> Vec<Vec<u64>> {
     let (ops, mut finding) = (ops(called), Finding::default());
-    let mut seen = Seen::default();
+    let mut seen = Observations::default();
     ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     seen.conclude(&mut finding);
     finding.shown.into_iter().map(|shown| shown.ops).collect()
@@ -153,7 +153,7 @@ fn scanned_order_is_issued_only_with_an_applied_payment() {
         (ScanRecords { doubled: vec!["order".into()], ..ScanRecords::default() }, 1),
     ] {
         let mut finding = Finding::default();
-        issued_without_payment(&mut finding, 1, &records);
+        orders_match_payments(&mut finding, 1, &records);
         assert_eq!(finding.violations, expected, "{records:?}");
     }
 }
@@ -180,11 +180,11 @@ fn scanned_payment_has_a_refund_only_without_stamps() {
     ] {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
         let mut finding = Finding::default();
-        owed_back(&mut finding, 1, &records(&[order(state)], &[payment(outcome)], &refunds));
+        refunds_match_payments(&mut finding, 1, &records(&[order(state)], &[payment(outcome)], &refunds));
         assert_eq!((finding.checked, finding.violations), (1, expected), "{state:?} {outcome:?} {refunds:?}");
     }
     let mut finding = Finding::default();
-    owed_back(&mut finding, 1, &records(&[], &[], &[whole()]));
+    refunds_match_payments(&mut finding, 1, &records(&[], &[], &[whole()]));
     assert_eq!(finding.violations, 1, "a refund without a payment");
 }
 
@@ -194,7 +194,7 @@ fn voided_order_stays_voided_on_caught_up_replicas() {
     for (state, applied, expected) in
         [(OrderState::Voided, 9, 0), (OrderState::Issued, 9, 1), (OrderState::Issued, 6, 1), (OrderState::Issued, 5, 0)]
     {
-        let (mut seen, mut finding) = (Seen::default(), Finding::default());
+        let (mut seen, mut finding) = (Observations::default(), Finding::default());
         seen.see_call(&mut finding, &void);
         seen.stays_void(&mut finding, (1, &scan(1, applied), &records(&[order(state)], &[], &[])));
         assert_eq!(finding.violations, expected, "{state:?} after {applied}");

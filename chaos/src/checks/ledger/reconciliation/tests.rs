@@ -3,13 +3,13 @@
 use super::*;
 use crate::checks::evidence::{Evidence, ScanRecords};
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, judged, lot, name, pay, payment, records, refund, refused, scan, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan, shard, unknown, written,
 };
 use crate::history::{OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer};
 
 /// The evidence other than the provider's records: calls, and the records of one replica that has
 /// applied nine entries.
-struct There {
+struct Observed {
     ops: Vec<Op>,
     records: ScanRecords,
     history_is_cut: bool,
@@ -28,13 +28,13 @@ fn paid_out_as(reference: &str, amount_idr: i64) -> ProviderEvent {
 }
 
 /// Counts violations and inconclusive reasons.
-fn books(there: There, provider: Vec<ProviderEvent>) -> (u64, usize) {
+fn reconcile(there: Observed, provider: Vec<ProviderEvent>) -> (u64, usize) {
     let scans = [(1, scan(1, 9))].into_iter().collect();
     let evidence = Evidence { scans, history_is_cut: there.history_is_cut, ..Evidence::default() };
-    let mut lot = lot(there.ops);
+    let mut lot = shard(there.ops);
     lot.provider = provider;
     lot.scans = [(1, there.records)].into_iter().collect();
-    let finding = judged(&evidence, &lot, provider_and_ledger_agree);
+    let finding = run_check(&evidence, &lot, provider_and_ledger_agree);
     (finding.violations, finding.inconclusive.len())
 }
 
@@ -54,7 +54,8 @@ fn recorded(alter: impl FnOnce(&mut PaymentSeen)) -> ScanRecords {
 
 #[test]
 fn accepted_charge_is_recorded_unchanged() {
-    let with = |op: Op, records: ScanRecords| books(There { ops: vec![op], records, history_is_cut: false }, vec![charge()]);
+    let with =
+        |op: Op, records: ScanRecords| reconcile(Observed { ops: vec![op], records, history_is_cut: false }, vec![charge()]);
     assert_eq!(with(accepted(5), recorded(|_| {})), (0, 0));
     assert_eq!(with(given_up(), recorded(|_| {})), (0, 0));
     assert_eq!(with(accepted(5), recorded(|seen| seen.amount_idr += 1)), (1, 0));
@@ -71,8 +72,9 @@ fn accepted_charge_is_recorded_unchanged() {
 
 #[test]
 fn recorded_payment_was_charged() {
-    let with =
-        |history_is_cut, provider| books(There { ops: vec![accepted(5)], records: recorded(|_| {}), history_is_cut }, provider);
+    let with = |history_is_cut, provider| {
+        reconcile(Observed { ops: vec![accepted(5)], records: recorded(|_| {}), history_is_cut }, provider)
+    };
     let sent = || event(ProviderStep::NoticeSent { nth: 1, op: OpId(1) }, AMOUNT_IDR);
     assert_eq!(with(false, vec![]), (1, 0));
     assert_eq!(with(true, vec![]), (0, 1));
@@ -96,7 +98,7 @@ fn payouts_and_settlements_match() {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
         let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &refunds);
         let provider = [vec![charge()], provider].concat();
-        books(There { ops: vec![accepted(5), settlement], records, history_is_cut: false }, provider)
+        reconcile(Observed { ops: vec![accepted(5), settlement], records, history_is_cut: false }, provider)
     };
     let done = || settlement(written(7, WriteAnswer::RefundSettled));
     let paid = || vec![paid_out_as("back", AMOUNT_IDR)];
@@ -114,7 +116,7 @@ fn payouts_and_settlements_match() {
 #[test]
 fn truncated_history_may_lack_a_payout() {
     let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[owed(Some("back"))]);
-    assert_eq!(books(There { ops: vec![accepted(5)], records, history_is_cut: true }, vec![charge()]), (0, 1));
+    assert_eq!(reconcile(Observed { ops: vec![accepted(5)], records, history_is_cut: true }, vec![charge()]), (0, 1));
 }
 
 #[test]
@@ -122,11 +124,11 @@ fn lagging_replica_may_lack_a_settlement() {
     for (applied_index, expected) in [(9, 1), (8, 0)] {
         let scans = [(1, scan(1, applied_index)), (2, scan(2, 9))].into_iter().collect();
         let evidence = Evidence { scans, ..Evidence::default() };
-        let mut lot = lot(vec![settlement(written(9, WriteAnswer::RefundSettled))]);
+        let mut lot = shard(vec![settlement(written(9, WriteAnswer::RefundSettled))]);
         lot.provider = vec![charge(), paid_out_as("back", AMOUNT_IDR)];
         let with = |refund| records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[refund]);
         lot.scans = [(1, with(owed(None))), (2, with(owed(Some("back"))))].into_iter().collect();
-        assert_eq!(judged(&evidence, &lot, provider_and_ledger_agree).violations, expected, "{applied_index}");
+        assert_eq!(run_check(&evidence, &lot, provider_and_ledger_agree).violations, expected, "{applied_index}");
     }
 }
 
@@ -134,7 +136,7 @@ fn lagging_replica_may_lack_a_settlement() {
 fn provider_records_match_the_calls() {
     let answered = |op, accepted| event(ProviderStep::NoticeAnswered { nth: 1, op: OpId(op), accepted }, AMOUNT_IDR);
     let with = |op: Op, answered| {
-        books(There { ops: vec![op], records: recorded(|_| {}), history_is_cut: false }, vec![charge(), answered])
+        reconcile(Observed { ops: vec![op], records: recorded(|_| {}), history_is_cut: false }, vec![charge(), answered])
     };
     assert_eq!(with(accepted(5), answered(1, true)), (0, 0));
     assert_eq!(with(given_up(), answered(1, false)), (0, 0));

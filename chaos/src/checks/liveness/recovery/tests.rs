@@ -16,7 +16,7 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
     let before = vec![written(998, 1_001); WINDOW_WRITES_MIN];
     let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
     let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
-    let back = |writes: &[&[Acknowledged]]| quick_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS);
+    let back = |writes: &[&[Acknowledged]]| is_fast_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS);
     assert_eq!(back(&[&before, &slow]), Some(false));
     assert_eq!(back(&[&before, &quick, &slow]), Some(true));
     assert_eq!(back(&[&before]), None, "nothing that was sent after the fault was answered");
@@ -51,7 +51,7 @@ fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
     let bounds =
         Bounds { first_success_ms: 500, p99_recovery_ms: 2_000, p99_factor: 2.0, p99_floor_ms: 50, ..Bounds::default() };
     Evidence {
-        moments: before.chain(after).map(|op| Moment::of(&op)).collect(),
+        moments: before.chain(after).map(|op| CallSummary::of(&op)).collect(),
         faults: vec![
             FaultEvent { at_ns: 0, ..fault(FaultStage::Planned) },
             fault(FaultStage::Injected),
@@ -64,12 +64,12 @@ fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
 }
 
 /// Counts checks, violations and inconclusive reasons.
-fn judged(evidence: &Evidence) -> (u64, u64, usize) {
+fn check(evidence: &Evidence) -> (u64, u64, usize) {
     let finding = bounded_recovery(evidence, &acknowledged_writes(evidence));
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
-fn told(evidence: &Evidence) -> Vec<String> {
+fn violation_texts(evidence: &Evidence) -> Vec<String> {
     bounded_recovery(evidence, &acknowledged_writes(evidence)).shown.into_iter().map(|shown| shown.text).collect()
 }
 
@@ -87,7 +87,7 @@ fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
 
 #[test]
 fn writes_continue_between_full_disk_and_exit() {
-    assert_eq!([500, 501].map(|pause_ms| judged(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
+    assert_eq!([500, 501].map(|pause_ms| check(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
     let mut beside = hangs_on_a_full_disk(501);
     let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
         at_ns: at_ms * MS,
@@ -99,7 +99,7 @@ fn writes_continue_between_full_disk_and_exit() {
     };
     let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
     beside.faults.extend(pause);
-    assert_eq!(judged(&beside).1, 0, "the stall is due to another fault");
+    assert_eq!(check(&beside).1, 0, "the stall is due to another fault");
 }
 
 #[test]
@@ -107,8 +107,8 @@ fn hang_on_a_full_disk_is_checked_past_the_last_arrival() {
     let violations = |pause_ms| {
         let mut evidence = hangs_on_a_full_disk(pause_ms);
         let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
-        behind.for_each(|call| call.asked = crate::checks::evidence::Asked::Payment);
-        judged(&evidence).1
+        behind.for_each(|call| call.asked = crate::checks::evidence::RequestKind::Payment);
+        check(&evidence).1
     };
     assert_eq!([500, 501].map(violations), [0, 1]);
 }
@@ -118,13 +118,13 @@ fn stall_after_the_last_arrival_lasts_while_a_client_waits() {
     let refused = |times_ms: &[(u64, u64)]| {
         let mut evidence = hangs_on_a_full_disk(0);
         evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
-        let payment = |(sent_ms, ended_ms): &(u64, u64)| Moment {
-            asked: crate::checks::evidence::Asked::Payment,
-            ended: crate::checks::evidence::Ended::NotDone,
-            ..Moment::of(&call(999, *sent_ms, *ended_ms))
+        let payment = |(sent_ms, ended_ms): &(u64, u64)| CallSummary {
+            asked: crate::checks::evidence::RequestKind::Payment,
+            ended: crate::checks::evidence::OutcomeKind::NotDone,
+            ..CallSummary::of(&call(999, *sent_ms, *ended_ms))
         };
         evidence.moments.extend(times_ms.iter().map(payment));
-        judged(&evidence).1
+        check(&evidence).1
     };
     assert_eq!([2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])), [1, 0]);
 }
@@ -141,26 +141,26 @@ fn with_event(mut evidence: Evidence, (fault, stage, kind): (u32, FaultStage, &s
 
 #[test]
 fn service_does_not_stall_after_recovery() {
-    assert_eq!([500, 501, LONG_MS].map(|pause_ms| judged(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
+    assert_eq!([500, 501, LONG_MS].map(|pause_ms| check(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
 }
 
 #[test]
 fn stall_counts_from_the_first_waiting_write() {
-    let until = |until_ms: u64, alter: fn(&mut Moment)| {
+    let until = |until_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = relapses(2_000);
         evidence.moments.iter_mut().filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns)).for_each(alter);
-        judged(&evidence)
+        check(&evidence)
     };
-    let reads = |call: &mut Moment| call.asked = crate::checks::evidence::Asked::Read;
+    let reads = |call: &mut CallSummary| call.asked = crate::checks::evidence::RequestKind::Read;
     assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
     assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
-    assert_eq!(until(4_500, |call| call.asked = crate::checks::evidence::Asked::Payment), (2, 1, 0));
+    assert_eq!(until(4_500, |call| call.asked = crate::checks::evidence::RequestKind::Payment), (2, 1, 0));
     assert_eq!(until(4_500, |call| call.invoked_ns = 4_500 * MS), (2, 0, 1), "the tool itself was late");
 }
 
 #[test]
 fn ineffective_fault_also_restarts_the_bound() {
-    let fired_at = |at_ms| told(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
+    let fired_at = |at_ms| violation_texts(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
     let of =
         |fault| [format!("fault {fault}: no write succeeded for 501 ms although a majority was healthy; the bound is 500 ms")];
     assert!(fired_at(3_500).is_empty());
@@ -173,7 +173,7 @@ fn stall_without_a_majority_is_excused() {
         let mut evidence = relapses(2_000);
         let steps = [(3_000, ProcessStep::Exited { code: None, signal: Some(9) }), (at_ms, ProcessStep::Ready)];
         evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent { at_ns: at_ms * MS, node: 2, step }));
-        judged(&evidence).1
+        check(&evidence).1
     };
     assert_eq!([4_499, 4_500].map(back_at), [1, 0]);
 }
@@ -181,57 +181,56 @@ fn stall_without_a_majority_is_excused() {
 #[test]
 fn stall_while_every_disk_is_low_is_excused() {
     let low = |kind| with_event(relapses(2_000), (2, FaultStage::Injected, kind), 2_900);
-    let until = |kind, at_ms| judged(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
+    let until = |kind, at_ms| check(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
     assert_eq!([until("low-disk-all", 4_499), until("low-disk-all", 4_500), until("low-disk-leader", 4_500)], [1, 0, 1]);
-    assert_eq!(judged(&low("low-disk-all")).1, 0, "the run was stopped before the disks had space");
+    assert_eq!(check(&low("low-disk-all")).1, 0, "the run was stopped before the disks had space");
 }
 
 #[test]
 fn first_write_succeeds_within_its_bound() {
     // Nothing completes before `first_ms`, and then everything at once.
-    let first_at = |first_ms: u64| judged(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
+    let first_at = |first_ms: u64| check(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
     assert_eq!(first_at(1_500), (2, 0, 0));
     assert_eq!(first_at(1_501), (2, 1, 0));
-    assert_eq!(judged(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "no write succeeds, so both bounds are missed");
+    assert_eq!(check(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "no write succeeds, so both bounds are missed");
 }
 
 #[test]
 fn few_responses_miss_the_bound_unless_calls_were_few() {
     let trickle = || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
-    assert_eq!(told(&trickle()), ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]);
+    assert_eq!(violation_texts(&trickle()), ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]);
     // The two seconds that count start at the kill, and need eighty calls.
-    let others_from = |from_ms: u64, alter: fn(&mut Moment)| {
+    let others_from = |from_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = trickle();
         evidence.moments.iter_mut().filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns)).for_each(alter);
-        judged(&evidence)
+        check(&evidence)
     };
-    let repeats = |call: &mut Moment| call.purpose = Purpose::Retry;
+    let repeats = |call: &mut CallSummary| call.purpose = Purpose::Retry;
     assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
-    assert_eq!(others_from(1_790, |call| call.asked = crate::checks::evidence::Asked::Read), (1, 0, 1));
-    assert_eq!(judged(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
+    assert_eq!(others_from(1_790, |call| call.asked = crate::checks::evidence::RequestKind::Read), (1, 0, 1));
+    assert_eq!(check(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
     let mut alone = trickle();
     alone.processes.push(ProcessEvent {
         at_ns: 1_790 * MS,
         node: 2,
         step: ProcessStep::Exited { code: None, signal: Some(9) },
     });
-    assert_eq!(judged(&alone), (1, 0, 1), "the majority was gone again");
+    assert_eq!(check(&alone), (1, 0, 1), "the majority was gone again");
 }
 
 #[test]
 fn latency_recovers_within_its_bound() {
     // Calls before `until_ms` take 300 ms. The seconds that count start at the kill.
-    let slow_until =
-        |until_ms: u64| judged(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }));
+    let slow_until = |until_ms: u64| check(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }));
     assert_eq!(slow_until(1_690), (2, 0, 0));
     assert_eq!(slow_until(2_000), (2, 1, 0));
     assert_eq!(slow_until(LONG_MS), (2, 1, 0));
-    let floor = judged(&killed(LONG_MS, |sent_ms| sent_ms + 50));
-    let above = judged(&killed(LONG_MS, |sent_ms| sent_ms + 51));
+    let floor = check(&killed(LONG_MS, |sent_ms| sent_ms + 50));
+    let above = check(&killed(LONG_MS, |sent_ms| sent_ms + 51));
     assert_eq!((floor, above), ((2, 0, 0), (2, 1, 0)));
     let mut by_factor = killed(LONG_MS, |sent_ms| sent_ms + 51);
     by_factor.facts.bounds.p99_factor = 11.0;
-    assert_eq!(judged(&by_factor), (2, 0, 0), "eleven times what it was before");
+    assert_eq!(check(&by_factor), (2, 0, 0), "eleven times what it was before");
 }
 
 /// After the fault, every tenth call waits at node 1 until long after the bound.
@@ -245,25 +244,25 @@ fn some_are_kept_waiting(kind: &str) -> Evidence {
 #[test]
 fn fast_majority_does_not_hide_waiting_calls() {
     let mut evidence = some_are_kept_waiting("isolate-leader");
-    assert_eq!(judged(&evidence), (2, 1, 0));
+    assert_eq!(check(&evidence), (2, 1, 0));
     evidence
         .moments
         .iter_mut()
         .filter(|call| call.node == 1)
-        .for_each(|call| call.asked = crate::checks::evidence::Asked::Read);
-    assert_eq!(judged(&evidence), (2, 0, 0), "the bound applies to writes only");
+        .for_each(|call| call.asked = crate::checks::evidence::RequestKind::Read);
+    assert_eq!(check(&evidence), (2, 0, 0), "the bound applies to writes only");
 }
 
 #[test]
 fn waits_at_a_paused_node_are_excused_until_it_resumes() {
     let mut evidence = some_are_kept_waiting("pause-leader");
-    assert_eq!(judged(&evidence), (2, 0, 0));
+    assert_eq!(check(&evidence), (2, 0, 0));
     let resumed = FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
     evidence.faults.push(resumed);
-    assert_eq!(judged(&evidence), (2, 1, 0));
+    assert_eq!(check(&evidence), (2, 1, 0));
     let mut another = some_are_kept_waiting("pause-leader");
     another.faults.iter_mut().for_each(|event| event.node = 3);
-    assert_eq!(judged(&another), (2, 1, 0));
+    assert_eq!(check(&another), (2, 1, 0));
 }
 
 #[test]
@@ -283,14 +282,14 @@ fn bound_counts_from_a_healthy_majority() {
     let first_at = |first_ms: u64| {
         let mut evidence = killed(LONG_MS, move |sent_ms| if sent_ms == 1_050 { 1_100 } else { first_ms.max(sent_ms + 5) });
         evidence.processes[2].at_ns = 1_200 * MS;
-        judged(&evidence).1
+        check(&evidence).1
     };
     assert_eq!((first_at(1_700), first_at(1_701)), (0, 1));
     let at_that_moment = |sent_ms: u64| if sent_ms == 1_050 { 1_200 } else { 1_800.max(sent_ms + 5) };
     let mut evidence = killed(LONG_MS, at_that_moment);
     evidence.processes[2].at_ns = 1_200 * MS;
     assert_eq!(
-        told(&evidence),
+        violation_texts(&evidence),
         ["fault 1: no write succeeded for 600 ms although a majority was healthy; the bound is 500 ms"]
     );
 }
@@ -316,27 +315,30 @@ fn baseline_uses_writes_completed_before_the_fault() {
 #[test]
 fn misses_are_reported_in_milliseconds() {
     assert_eq!(
-        told(&killed(LONG_MS, |sent_ms| sent_ms + 300)),
+        violation_texts(&killed(LONG_MS, |sent_ms| sent_ms + 300)),
         ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]
     );
-    assert_eq!(told(&first_write_is_late()), ["fault 1: the first write succeeded after 600 ms; the bound is 500 ms"]);
+    assert_eq!(
+        violation_texts(&first_write_is_late()),
+        ["fault 1: the first write succeeded after 600 ms; the bound is 500 ms"]
+    );
 }
 
 #[test]
 fn period_without_writes_is_inconclusive() {
     let mut evidence = first_write_is_late();
     for call in evidence.moments.iter_mut().filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns)) {
-        call.asked = crate::checks::evidence::Asked::Read;
+        call.asked = crate::checks::evidence::RequestKind::Read;
     }
-    assert_eq!(judged(&evidence), (2, 0, 1));
+    assert_eq!(check(&evidence), (2, 0, 1));
 }
 
 #[test]
 fn next_fault_or_last_arrival_ends_the_window() {
     let silent = |end_ms| killed(end_ms, |_| u64::MAX);
     // The last buyer comes ten milliseconds before the end.
-    assert_eq!(judged(&silent(1_510)).1, 1);
-    assert_eq!(judged(&silent(1_500)), (0, 0, 2));
+    assert_eq!(check(&silent(1_510)).1, 1);
+    assert_eq!(check(&silent(1_500)), (0, 0, 2));
     let cut_by = |at_ms| {
         let mut evidence = silent(LONG_MS);
         let next: Vec<FaultEvent> =
@@ -344,7 +346,7 @@ fn next_fault_or_last_arrival_ends_the_window() {
         evidence.faults.extend(next);
         // Only the first fault is checked, because no time is left after the second.
         evidence.moments.retain(|call| call.invoked_ns <= (at_ms + 100) * MS);
-        judged(&evidence).1
+        check(&evidence).1
     };
     assert_eq!((cut_by(1_500), cut_by(1_499)), (1, 0));
 }
@@ -353,7 +355,7 @@ fn next_fault_or_last_arrival_ends_the_window() {
 fn majority_that_never_returns_is_inconclusive() {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
     evidence.processes.truncate(1);
-    let (checked, violations, unsure) = judged(&evidence);
+    let (checked, violations, unsure) = check(&evidence);
     assert_eq!((checked, violations, unsure), (0, 0, 3), "neither bound could be tested either");
 }
 
@@ -368,30 +370,31 @@ fn late_sends_by_the_tool_excuse_a_miss() {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
         call.intended_ns = call.invoked_ns - late_ms * MS;
-        judged(&evidence).1
+        check(&evidence).1
     };
     assert_eq!((late(200), late(201)), (1, 0));
     // The tool is not responsible for the wait of a batched call or a retry.
-    for alter in [|call: &mut Moment| call.in_batch = true, |call: &mut Moment| call.purpose = Purpose::Retry] {
+    for alter in [|call: &mut CallSummary| call.in_batch = true, |call: &mut CallSummary| call.purpose = Purpose::Retry] {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
         alter(call);
-        assert_eq!(judged(&evidence).1, 1);
+        assert_eq!(check(&evidence).1, 1);
     }
     // A call that was sent before the fault, or was due only after the bound, excuses nothing.
     for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
-        assert_eq!(judged(&evidence).1, violations, "{sent_ms}");
+        assert_eq!(check(&evidence).1, violations, "{sent_ms}");
     }
 }
 
 #[test]
 fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
     let fresh = |calls: &[(u16, Known)], history_is_cut| {
-        let of = |&(node, known)| Moment { node, known, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
+        let of =
+            |&(node, known)| CallSummary { node, known, purpose: Purpose::FreshWrite, ..CallSummary::of(&call(7, 10, 20)) };
         let mut finding = Finding::new("V14", "");
         fresh_writes(
             &Evidence { moments: calls.iter().map(of).collect(), history_is_cut, ..Evidence::default() },
@@ -410,7 +413,8 @@ fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
 #[test]
 fn only_sigkill_excuses_a_failed_fresh_write() {
     let ended = |at_ms: u64, node, code, signal| {
-        let fresh = Moment { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..Moment::of(&call(7, 10, 20)) };
+        let fresh =
+            CallSummary { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..CallSummary::of(&call(7, 10, 20)) };
         let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
         let processes = vec![ready, ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } }];
         let mut finding = Finding::new("V14", "");
@@ -428,7 +432,7 @@ fn slow_machine_sync_excuses_windows_it_overlaps() {
     let excuses = |at_ms: u64, took_ms: u64| {
         let mut evidence = killed(2_000, |_| u64::MAX);
         evidence.machine_syncs.push(MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS });
-        tool_was_late(&evidence, 1_000 * MS..1_500 * MS).is_some()
+        lag_excuse(&evidence, 1_000 * MS..1_500 * MS).is_some()
     };
     assert!(excuses(1_100, 201) && !excuses(1_100, 200));
     assert!(excuses(701, 300) && !excuses(700, 300));

@@ -12,28 +12,28 @@ fn placed() -> Outcome {
 }
 
 /// An order in its own session, sent at `came_ms` and completed `took_ms` later.
-fn wish(session: u32, came_ms: u64, took_ms: u64) -> Op {
+fn order_at(session: u32, came_ms: u64, took_ms: u64) -> Op {
     let times = [came_ms * MS, (came_ms + took_ms) * MS];
     let mut op = call(u64::from(session), times, place(3), placed());
     op.invoke.session = session;
     op
 }
 
-fn moments(ops: &[Op]) -> Vec<Moment> {
-    ops.iter().map(Moment::of).collect()
+fn moments(ops: &[Op]) -> Vec<CallSummary> {
+    ops.iter().map(CallSummary::of).collect()
 }
 
 /// For the orders from 100 to 200 ms: the total, the number served in time, and the late ops.
 fn served(ops: &[Op]) -> (usize, usize, Vec<u64>) {
     let evidence = Evidence { moments: moments(ops), ..Evidence::default() };
-    let served = Served::of(&evidence, Asked::NewOrder, 100 * MS..200 * MS, QUICK_NS);
+    let served = Served::of(&evidence, RequestKind::NewOrder, 100 * MS..200 * MS, QUICK_NS);
     (served.asked, served.in_time, served.late)
 }
 
 #[test]
 fn request_is_served_in_time_if_any_attempt_is() {
-    assert_eq!(served(&[wish(1, 100, 50), wish(2, 199, 51)]), (2, 1, vec![2]));
-    assert_eq!(served(&[wish(1, 99, 1), wish(2, 200, 1)]), (0, 0, vec![]));
+    assert_eq!(served(&[order_at(1, 100, 50), order_at(2, 199, 51)]), (2, 1, vec![2]));
+    assert_eq!(served(&[order_at(1, 99, 1), order_at(2, 200, 1)]), (0, 0, vec![]));
     // "Sold out" counts as served. Unknown and not done do not.
     let with = |outcome| call(1, [100 * MS, 101 * MS], place(3), outcome);
     assert_eq!(served(&[with(refused("STOCK_EXHAUSTED"))]), (1, 1, vec![]));
@@ -48,7 +48,7 @@ fn request_is_served_in_time_if_any_attempt_is() {
     assert_eq!(served(&[with(unknown()), again(2, 150)]), (1, 1, vec![]));
     assert_eq!(served(&[with(unknown()), again(2, 151)]), (1, 0, vec![1]));
     assert_eq!(served(&[again(2, 150), again(3, 160)]), (1, 1, vec![]), "the first was quick enough");
-    let mut on_purpose = wish(1, 150, 1);
+    let mut on_purpose = order_at(1, 150, 1);
     on_purpose.invoke.purpose = Purpose::Duplicate;
     let payment = call(2, [150 * MS, 151 * MS], pay("one"), placed());
     assert_eq!(served(&[on_purpose, payment]), (0, 0, vec![]));
@@ -58,7 +58,7 @@ fn request_is_served_in_time_if_any_attempt_is() {
 /// inconclusive reasons, and the violation's text.
 fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize, usize)) -> (u64, u64, usize, String) {
     let served = |asked, in_time| Served { asked, in_time, late: vec![7] };
-    let evidence = Evidence { moments: moments(&[wish(1, 150, 1)]), ..Evidence::default() };
+    let evidence = Evidence { moments: moments(&[order_at(1, 150, 1)]), ..Evidence::default() };
     let mut finding = Finding::default();
     let window = 100 * MS..200 * MS;
     compare(&evidence, &served(before_asked, before), (served(after_asked, after), window), "orders", &mut finding);
@@ -87,7 +87,7 @@ fn share_served_in_time_must_recover() {
 /// Buyers arrive every millisecond until 5,000 ms. A fault lasts from 1,000 to 1,100 ms, and from
 /// its start orders take `took_ms`.
 fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
-    let orders = (0..5_000).map(|at| wish(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms }));
+    let orders = (0..5_000).map(|at| order_at(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms }));
     let payments = (0..5_000).map(|at| {
         let mut op = call(at, [at * MS, (at + 5) * MS], pay("one"), placed());
         op.invoke.session = u32::try_from(10_000 + at).expect("few");
@@ -109,7 +109,7 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
     let evidence = Evidence { moments: moments(&ops), faults, facts, ..Evidence::default() };
     let writes = crate::checks::liveness::timeline::acknowledged_writes(&evidence);
-    let finding = no_lasting_damage(&evidence, &writes);
+    let finding = no_lasting_degradation(&evidence, &writes);
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 

@@ -2,13 +2,14 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, owed_order, paid_back, payment, second_payment, voided_order,
+    ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment, second_payment_refund,
+    voided_order,
 };
 use crate::history::{OrderId, OrderState, PaymentOutcome, RefundSeen, Request};
 use crate::model::LoggedCommand;
 
 fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
-    Page::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more).fault(|id| format!("#{id}"))
+    Page::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more).mismatch(|id| format!("#{id}"))
 }
 
 #[test]
@@ -30,7 +31,7 @@ fn page_has_the_next_records_and_signals_more() {
 }
 
 fn listed(list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
-    orders_fault(&ledger(), &OrderList { page_size: 10, ..list.clone() }, shown, has_more)
+    orders_mismatch(&ledger(), &OrderList { page_size: 10, ..list.clone() }, shown, has_more)
 }
 
 #[test]
@@ -42,7 +43,7 @@ fn page_must_include_a_late_order_with_an_early_id() {
         ledger.apply(at(log_index), 100, &LoggedCommand::Client(place));
     }
     let list = OrderList { page_size: 1, ..OrderList::default() };
-    let told = orders_fault(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
+    let told = orders_mismatch(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
     assert!(told.ends_with(&format!("where order {} is next", order_text(early))), "{told}");
 }
 
@@ -87,8 +88,8 @@ fn listed_order_must_match_the_model() {
 
 #[test]
 fn payment_list_applies_its_filters() {
-    let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
-    let shown = [("one", payment(PaymentOutcome::Applied)), ("three", paid_back()), ("two", of_second)];
+    let of_second = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
+    let shown = [("one", payment(PaymentOutcome::Applied)), ("three", refunded_payment()), ("two", of_second)];
     let all = PaymentList { page_size: 10, ..PaymentList::default() };
     let of = |states: &[PaymentState]| PaymentList { states: states.to_vec(), ..all.clone() };
     let recorded = |from_ms, until_ms| PaymentList { recorded: Period { from_ms, until_ms }, ..all.clone() };
@@ -112,7 +113,7 @@ fn payment_list_applies_its_filters() {
         let page = |is_there: &dyn Fn(&str) -> bool| -> Vec<PaymentSeen> {
             shown.iter().filter(|(id, _)| is_there(id)).map(|(_, seen)| seen.clone()).collect()
         };
-        let told = |page: &[PaymentSeen]| payments_fault(&ledger(), &list, page, false);
+        let told = |page: &[PaymentSeen]| payments_mismatch(&ledger(), &list, page, false);
         assert_eq!(told(&page(&|id| wanted.contains(&id))), None, "{list:?}");
         for (other, _) in &shown {
             let page = page(&|id| wanted.contains(&id) != (id == *other));
@@ -123,14 +124,15 @@ fn payment_list_applies_its_filters() {
 
 #[test]
 fn listed_payment_must_include_its_refund() {
-    let of_second = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
+    let of_second = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
     let list = PaymentList { page_size: 10, ..PaymentList::default() };
-    let told = |one: PaymentSeen, two: PaymentSeen| payments_fault(&ledger(), &list, &[one, paid_back(), two], false);
+    let told = |one: PaymentSeen, two: PaymentSeen| payments_mismatch(&ledger(), &list, &[one, refunded_payment(), two], false);
     let one = || payment(PaymentOutcome::Applied);
     assert_eq!(told(one(), of_second.clone()), None);
     assert!(told(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone()).unwrap().contains("recorded_at_ms"));
     assert!(told(one(), second_payment()).unwrap().contains("refund"), "a refund is left out");
-    assert!(told(PaymentSeen { refund: Some(owed_order().into()), ..one() }, of_second).unwrap().contains("refund"));
-    let other = PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..owed_order() }.into()), ..second_payment() };
+    assert!(told(PaymentSeen { refund: Some(second_payment_refund().into()), ..one() }, of_second).unwrap().contains("refund"));
+    let other =
+        PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..second_payment_refund() }.into()), ..second_payment() };
     assert!(told(one(), other).unwrap().contains("due_at_ms"));
 }

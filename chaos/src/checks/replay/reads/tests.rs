@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, owed_order, paid_back, payment, second_payment,
-    voided_order,
+    FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment,
+    second_payment_refund, voided_order,
 };
 use crate::history::{Consistency, OrderList, OrderSeen, PaymentList, PaymentOutcome, PaymentSeen, PolicySeen};
 use crate::model::LoggedCommand;
@@ -11,13 +11,13 @@ use crate::model::LoggedCommand;
 const CONSISTENCY: Consistency = Consistency::Linearizable;
 
 /// Checks a read at the ledger's current index and time.
-fn told_of(ledger: &Ledger, request: &Request, answer: ReadAnswer) -> Option<String> {
+fn mismatch_in(ledger: &Ledger, request: &Request, answer: ReadAnswer) -> Option<String> {
     let read = Read { read_index: Some(9), ledger_time_ms: ledger.now_ms, answer };
-    fault(ledger, request, &read, &SerialCodes::new(KEY))
+    mismatch(ledger, request, &read, &SerialCodes::new(KEY))
 }
 
 fn is_wrong(request: &Request, answer: ReadAnswer) -> bool {
-    told_of(&ledger(), request, answer).is_some()
+    mismatch_in(&ledger(), request, answer).is_some()
 }
 
 #[test]
@@ -37,9 +37,9 @@ fn payment_read_must_match_the_model() {
     let of = |id| Request::GetPayment { payment: name(id), consistency: CONSISTENCY };
     let shown = |seen: PaymentSeen| ReadAnswer::Payment(Box::new(seen));
     let there = || payment(PaymentOutcome::Applied);
-    let owed = || PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
+    let owed = || PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
     assert!(!is_wrong(&of("one"), shown(there())) && !is_wrong(&of("two"), shown(owed())));
-    assert!(!is_wrong(&of("three"), shown(paid_back())));
+    assert!(!is_wrong(&of("three"), shown(refunded_payment())));
     assert!(is_wrong(&of("one"), shown(PaymentSeen { amount_idr: 1, ..there() })));
     assert!(is_wrong(&of("one"), shown(owed())) && is_wrong(&of("two"), shown(second_payment())));
     assert!(is_wrong(&of("one"), ReadAnswer::Absent));
@@ -61,7 +61,7 @@ fn messages_describe_missing_and_invented_records() {
         (of("none"), paid(), "was returned, but did not exist"),
         (of("one"), shown(), "a lookup of a payment returned something else"),
     ] {
-        let told = told_of(&ledger(), &request, answer).unwrap();
+        let told = mismatch_in(&ledger(), &request, answer).unwrap();
         assert!(told.contains(expected), "{told}: {expected}");
     }
 }
@@ -78,7 +78,7 @@ fn serial_verification_must_match_the_model() {
     let voided = |voided_at_ms| ReadAnswer::SerialVoided { order: OTHER_ORDER, issued_at_ms: 70, voided_at_ms };
     let asked = |at: u64, asked: Option<Digest>, answer: ReadAnswer| {
         let code = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER + at).into();
-        told_of(&ledger, &Request::VerifySerial { code, consistency: CONSISTENCY, document: asked }, answer).is_some()
+        mismatch_in(&ledger, &Request::VerifySerial { code, consistency: CONSISTENCY, document: asked }, answer).is_some()
     };
     for (at, document, answer, expected) in [
         (0, None, stamped(false), false),
@@ -105,10 +105,10 @@ fn serial_verification_must_match_the_model() {
         assert_eq!(asked(at, document, answer.clone()), expected, "{at} {answer:?}");
     }
     let forged = Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
-    assert_eq!(told_of(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
+    assert_eq!(mismatch_in(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
     let code: crate::history::Text = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
     let before = Request::VerifySerial { code, consistency: CONSISTENCY, document: None };
-    assert_eq!(told_of(&ledger, &before, ReadAnswer::SerialUnknown), None);
+    assert_eq!(mismatch_in(&ledger, &before, ReadAnswer::SerialUnknown), None);
 }
 
 #[test]
@@ -116,22 +116,22 @@ fn refund_page_has_the_oldest_and_signals_more() {
     let mut ledger = ledger();
     let again = crate::checks::fixtures::pay("four");
     ledger.apply(at(10), 100, &LoggedCommand::Client(again));
-    let second = || RefundSeen { payment: name("four"), due: at(10), due_at_ms: 100, ..owed_order() };
+    let second = || RefundSeen { payment: name("four"), due: at(10), due_at_ms: 100, ..second_payment_refund() };
     let page = |page_size, after, refunds: Vec<RefundSeen>, has_more| {
         let request = Request::ListRefundsDue { page_size, page_token: "".into(), after };
         let next_page_token = if has_more { "more" } else { "" }.into();
-        told_of(&ledger, &request, ReadAnswer::RefundsDue { refunds, next_page_token }).is_some()
+        mismatch_in(&ledger, &request, ReadAnswer::RefundsDue { refunds, next_page_token }).is_some()
     };
     for (page_size, after, refunds, has_more, expected) in [
-        (2, None, vec![owed_order(), second()], false, false),
-        (1, None, vec![owed_order()], true, false),
+        (2, None, vec![second_payment_refund(), second()], false, false),
+        (1, None, vec![second_payment_refund()], true, false),
         (1, Some(at(6)), vec![second()], false, false),
         (2, Some(at(10)), vec![], false, false),
-        (1, None, vec![owed_order(), second()], false, true),
-        (2, None, vec![owed_order()], false, true),
+        (1, None, vec![second_payment_refund(), second()], false, true),
+        (2, None, vec![second_payment_refund()], false, true),
         (2, None, vec![], true, true),
-        (2, None, vec![second(), owed_order()], false, true),
-        (2, None, vec![RefundSeen { amount_idr: 1, ..owed_order() }, second()], false, true),
+        (2, None, vec![second(), second_payment_refund()], false, true),
+        (2, None, vec![RefundSeen { amount_idr: 1, ..second_payment_refund() }, second()], false, true),
         (2, Some(at(10)), vec![second()], false, true),
     ] {
         assert_eq!(page(page_size, after, refunds.clone(), has_more), expected, "{page_size} {after:?} {refunds:?}");
@@ -141,8 +141,8 @@ fn refund_page_has_the_oldest_and_signals_more() {
 #[test]
 fn all_pages_of_a_list_share_one_index() {
     let orders = ReadAnswer::Orders { orders: vec![order(OrderState::Issued), voided_order()], next_page_token: "".into() };
-    let of_two = PaymentSeen { refund: Some(owed_order().into()), ..second_payment() };
-    let payments = vec![payment(PaymentOutcome::Applied), paid_back(), of_two];
+    let of_two = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
+    let payments = vec![payment(PaymentOutcome::Applied), refunded_payment(), of_two];
     let payments = ReadAnswer::Payments { payments, next_page_token: "".into() };
     for (as_of, expected) in [(None, false), (Some(9), false), (Some(8), true)] {
         let list = OrderList { page_size: 9, as_of, ..OrderList::default() };
@@ -179,8 +179,8 @@ fn policy_and_ledger_time_must_match_the_model() {
         (89, ReadAnswer::Absent, true),
     ] {
         let read = Read { read_index: Some(9), ledger_time_ms, answer };
-        assert_eq!(fault(&ledger(), &look, &read, &SerialCodes::new(KEY)).is_some(), expected, "{ledger_time_ms}");
+        assert_eq!(mismatch(&ledger(), &look, &read, &SerialCodes::new(KEY)).is_some(), expected, "{ledger_time_ms}");
     }
     let read = Read { read_index: Some(9), ledger_time_ms: 0, answer: ReadAnswer::Policy(first()) };
-    assert!(fault(&ledger(), &Request::GetPolicy, &read, &SerialCodes::new(KEY)).is_some(), "only an error carries none");
+    assert!(mismatch(&ledger(), &Request::GetPolicy, &read, &SerialCodes::new(KEY)).is_some(), "only an error carries none");
 }

@@ -13,23 +13,23 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::host::network::Direction;
-use crate::host::network::link_state::{Hit, Matrix, Passage};
+use crate::host::network::link_state::{LinkEffect, LinkMatrix, LinkState};
 
 /// Bytes that are read at once.
 const CHUNK_BYTES: usize = 16 * 1024;
 /// Maximum number of chunks in flight. Together with the socket buffers, this limits how much a
 /// sender can write into a cut.
-const CHUNKS_ON_THE_WAY: usize = 64;
+const CHUNKS_IN_FLIGHT_MAX: usize = 64;
 
 /// One direction of a link, as seen by the task that forwards its bytes.
 #[derive(Clone)]
-pub(super) struct Way {
-    matrix: Matrix,
+pub(super) struct DirectedLink {
+    matrix: LinkMatrix,
     direction: Direction,
 }
 
-impl Way {
-    pub(super) fn new(matrix: Matrix, direction: Direction) -> Self {
+impl DirectedLink {
+    pub(super) fn new(matrix: LinkMatrix, direction: Direction) -> Self {
         Self { matrix, direction }
     }
 
@@ -41,32 +41,32 @@ impl Way {
 
     /// Returns the arrival time of data sent now, unless a cut delays it.
     fn due(&self, random: &mut ChaCha8Rng) -> Instant {
-        match self.matrix.of(self.direction) {
-            Passage::Free | Passage::Cut | Passage::Reset => Instant::now(),
-            Passage::Impaired(by) => {
-                self.matrix.note(self.direction, Hit::Late);
+        match self.matrix.state(self.direction) {
+            LinkState::Free | LinkState::Cut | LinkState::Reset => Instant::now(),
+            LinkState::Impaired(by) => {
+                self.matrix.record(self.direction, LinkEffect::Late);
                 Instant::now() + by.delay + by.jitter.mul_f64(random.random())
             }
         }
     }
 
     async fn until_open(&self) {
-        if self.matrix.of(self.direction) == Passage::Cut {
-            self.matrix.note(self.direction, Hit::Cut);
+        if self.matrix.state(self.direction) == LinkState::Cut {
+            self.matrix.record(self.direction, LinkEffect::Cut);
             self.matrix.until_open(&[self.direction]).await;
         }
     }
 }
 
 /// Accepts and forwards connections until it is dropped.
-pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: Way, backward: Way) {
+pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: DirectedLink, backward: DirectedLink) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
             accepted = listener.accept() => {
                 // Ignore a connection that closed before it was accepted.
                 if let Ok((dialled, _)) = accepted {
-                    connections.spawn(carry(dialled, target, forward.clone(), backward.clone()));
+                    connections.spawn(proxy_connection(dialled, target, forward.clone(), backward.clone()));
                 }
             }
             Some(_) = connections.join_next() => {}
@@ -74,7 +74,7 @@ pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: Wa
     }
 }
 
-async fn carry(mut dialled: TcpStream, target: SocketAddr, forward: Way, backward: Way) {
+async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: DirectedLink, backward: DirectedLink) {
     // A TCP handshake needs both directions.
     forward.matrix.until_open(&[forward.direction, backward.direction]).await;
     let Ok(mut accepted) = TcpStream::connect(target).await else {
@@ -91,7 +91,7 @@ async fn carry(mut dialled: TcpStream, target: SocketAddr, forward: Way, backwar
     tokio::select! {
         biased;
         () = reset.matrix.until_reset(reset.direction) => {
-            reset.matrix.note(reset.direction, Hit::Reset);
+            reset.matrix.record(reset.direction, LinkEffect::Reset);
             // Zero linger makes each close a reset. It fails harmlessly on a closed connection.
             let (_, _) = (dialled.set_zero_linger(), accepted.set_zero_linger());
         }
@@ -100,8 +100,8 @@ async fn carry(mut dialled: TcpStream, target: SocketAddr, forward: Way, backwar
 }
 
 /// Forwards until the sender closes, and then closes the receiver's side.
-async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: Way) {
-    let (sent, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_ON_THE_WAY);
+async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: DirectedLink) {
+    let (sent, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(CHUNKS_IN_FLIGHT_MAX);
     let read = async {
         let (mut buffer, mut random) = (vec![0; CHUNK_BYTES], way.random());
         while let Ok(length) = from.read(&mut buffer).await

@@ -20,7 +20,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::Direction;
-use super::link_state::Matrix;
+use super::link_state::LinkMatrix;
 
 /// Starts proxies for nodes whose peer listeners are at `peers`. Returns the address to dial for
 /// each direction, and the proxy tasks.
@@ -29,7 +29,7 @@ use super::link_state::Matrix;
 /// There is no free port.
 pub(super) async fn start(
     peers: &BTreeMap<u16, SocketAddr>,
-    matrix: &Matrix,
+    matrix: &LinkMatrix,
     directions: &[Direction],
 ) -> anyhow::Result<(BTreeMap<Direction, SocketAddr>, JoinSet<()>)> {
     let mut links = JoinSet::new();
@@ -37,7 +37,7 @@ pub(super) async fn start(
     for &(from, to) in directions {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.context("binding a proxy port")?;
         addresses.insert((from, to), listener.local_addr().context("reading a proxy's address")?);
-        let way = |direction| link::Way::new(matrix.clone(), direction);
+        let way = |direction| link::DirectedLink::new(matrix.clone(), direction);
         links.spawn(link::serve(listener, peers[&to], way((from, to)), way((to, from))));
     }
     Ok((addresses, links))
@@ -52,7 +52,7 @@ mod tests {
     use tokio::time::{Instant, timeout};
 
     use super::*;
-    use crate::host::network::{Hit, Impairment, Network, Passage};
+    use crate::host::network::{Impairment, LinkEffect, LinkState, Network};
 
     /// How long to wait to confirm that nothing arrives. Longer than loopback needs.
     const A_WHILE: Duration = Duration::from_millis(100);
@@ -84,13 +84,13 @@ mod tests {
         let (network, _listener, mut dialled, mut accepted) = connected().await;
         dialled.write_all(b"ping").await.unwrap();
         assert!(arrives(&mut accepted, b"ping").await);
-        network.set([(1, 2)], Passage::Cut).unwrap();
+        network.set([(1, 2)], LinkState::Cut).unwrap();
         dialled.write_all(b"lost").await.unwrap();
         accepted.write_all(b"heard").await.unwrap();
         assert!(arrives(&mut dialled, b"heard").await, "the other way is open");
         assert!(is_silent(&accepted).await);
-        assert!(network.has_hit((1, 2), Hit::Cut).unwrap() && !network.has_hit((2, 1), Hit::Cut).unwrap());
-        network.set([(1, 2)], Passage::Free).unwrap();
+        assert!(network.has_hit((1, 2), LinkEffect::Cut).unwrap() && !network.has_hit((2, 1), LinkEffect::Cut).unwrap());
+        network.set([(1, 2)], LinkState::Free).unwrap();
         assert!(arrives(&mut accepted, b"lost").await, "it comes when the cut is healed");
     }
 
@@ -98,11 +98,11 @@ mod tests {
     async fn connection_opened_during_cut_waits_for_heal() {
         let (network, listener, _dialled, _accepted) = connected().await;
         for cut in [(1, 2), (2, 1)] {
-            network.set([cut], Passage::Cut).unwrap();
+            network.set([cut], LinkState::Cut).unwrap();
             let mut late = TcpStream::connect(network.dial((1, 2)).unwrap()).await.unwrap();
             late.write_all(b"hello").await.unwrap();
             assert!(timeout(A_WHILE, listener.accept()).await.is_err(), "{cut:?} is cut");
-            network.set([cut], Passage::Free).unwrap();
+            network.set([cut], LinkState::Free).unwrap();
             let (mut accepted, _) = listener.accept().await.unwrap();
             assert!(arrives(&mut accepted, b"hello").await);
         }
@@ -111,10 +111,10 @@ mod tests {
     #[tokio::test]
     async fn close_is_not_delivered_across_cut() {
         let (network, _listener, dialled, mut accepted) = connected().await;
-        network.set([(1, 2)], Passage::Cut).unwrap();
+        network.set([(1, 2)], LinkState::Cut).unwrap();
         drop(dialled);
         assert!(is_silent(&accepted).await, "it looks alive");
-        network.set([(1, 2)], Passage::Free).unwrap();
+        network.set([(1, 2)], LinkState::Free).unwrap();
         assert_eq!(accepted.read(&mut [0]).await.unwrap_or(0), 0, "now it has ended");
     }
 
@@ -125,9 +125,9 @@ mod tests {
             let read = timeout(SOON, stream.read(&mut [0])).await.unwrap();
             read.is_err_and(|error| error.kind() == std::io::ErrorKind::ConnectionReset)
         };
-        network.set([(1, 2)], Passage::Reset).unwrap();
+        network.set([(1, 2)], LinkState::Reset).unwrap();
         assert!(is_reset(&mut dialled).await && is_reset(&mut accepted).await);
-        assert!(network.has_hit((1, 2), Hit::Reset).unwrap());
+        assert!(network.has_hit((1, 2), LinkEffect::Reset).unwrap());
         for passes in [false, true] {
             let mut dialled = TcpStream::connect(network.dial((1, 2)).unwrap()).await.unwrap();
             let (mut accepted, _) = listener.accept().await.unwrap();
@@ -136,7 +136,7 @@ mod tests {
                 assert!(arrives(&mut accepted, b"again").await);
             } else {
                 assert!(is_reset(&mut dialled).await && is_reset(&mut accepted).await);
-                network.set([(1, 2)], Passage::Free).unwrap();
+                network.set([(1, 2)], LinkState::Free).unwrap();
             }
         }
     }
@@ -144,7 +144,7 @@ mod tests {
     #[tokio::test]
     async fn slow_link_delays_and_preserves_order() {
         let (network, _listener, mut dialled, mut accepted) = connected().await;
-        let slow = Passage::Impaired(Impairment { delay: A_WHILE / 2, jitter: A_WHILE / 4, ..Default::default() });
+        let slow = LinkState::Impaired(Impairment { delay: A_WHILE / 2, jitter: A_WHILE / 4, ..Default::default() });
         network.set([(1, 2)], slow).unwrap();
         let begun = Instant::now();
         for byte in 0..10 {

@@ -11,23 +11,23 @@ use crate::host::network::tun::Tun;
 
 /// Maximum number of delayed packets per direction: one second of traffic at 1.5 MB/s. Further
 /// packets are dropped, as by a real switch.
-pub(super) const PACKETS_LATE_MAX: usize = 1_024;
+pub(super) const DELAYED_PACKETS_MAX: usize = 1_024;
 
 /// A delayed packet, ordered by due time and then by sequence number.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Late {
+pub(super) struct DelayedPacket {
     pub(super) due: Instant,
     pub(super) number: u64,
     pub(super) packet: Vec<u8>,
 }
 
 /// Delivers packets until the channel closes.
-pub(super) async fn deliver(mut coming: mpsc::Receiver<Late>, to: Arc<Tun>) {
+pub(super) async fn deliver(mut coming: mpsc::Receiver<DelayedPacket>, to: Arc<Tun>) {
     let mut waiting = BinaryHeap::new();
     loop {
-        let next = waiting.peek().map(|Reverse(Late { due, .. })| *due);
+        let next = waiting.peek().map(|Reverse(DelayedPacket { due, .. })| *due);
         tokio::select! {
-            late = coming.recv(), if waiting.len() < PACKETS_LATE_MAX => match late {
+            late = coming.recv(), if waiting.len() < DELAYED_PACKETS_MAX => match late {
                 Some(late) => waiting.push(Reverse(late)),
                 None => return,
             },

@@ -18,11 +18,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::link_state::{Hit, Matrix};
+use super::link_state::{LinkEffect, LinkMatrix};
 use super::tun::Tun;
 use super::{Direction, address};
-use delay_queue::{Late, PACKETS_LATE_MAX};
-use packet_filter::Gate;
+use delay_queue::{DELAYED_PACKETS_MAX, DelayedPacket};
+use packet_filter::PacketFilter;
 
 /// MTU of each interface. No longer packet is read from one.
 pub(super) const MTU_BYTES: usize = 1_500;
@@ -32,7 +32,7 @@ pub(super) const MTU_BYTES: usize = 1_500;
 ///
 /// # Errors
 /// A device cannot be registered with the runtime.
-pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &Matrix) -> anyhow::Result<JoinSet<()>> {
+pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &LinkMatrix) -> anyhow::Result<JoinSet<()>> {
     let mut tuns = BTreeMap::new();
     for (node, end) in ends {
         tuns.insert(node, Arc::new(Tun::new(end).context("registering a TUN device")?));
@@ -41,18 +41,25 @@ pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &Matrix) -> an
     for (&from, tun) in &tuns {
         let mut ways = BTreeMap::new();
         for (&to, end) in tuns.iter().filter(|(to, _)| **to != from) {
-            let (late, coming) = mpsc::channel(PACKETS_LATE_MAX);
+            let (late, coming) = mpsc::channel(DELAYED_PACKETS_MAX);
             carriers.spawn(delay_queue::deliver(coming, Arc::clone(end)));
-            let gate = Gate::new(seed, (from, to), Instant::now());
-            let way = Way { direction: (from, to), matrix: matrix.clone(), gate, end: Arc::clone(end), late, number: 0 };
+            let gate = PacketFilter::new(seed, (from, to), Instant::now());
+            let way = DirectedLink {
+                direction: (from, to),
+                matrix: matrix.clone(),
+                filter: gate,
+                end: Arc::clone(end),
+                late,
+                number: 0,
+            };
             ways.insert(address(to), way);
         }
-        carriers.spawn(carry(Arc::clone(tun), ways));
+        carriers.spawn(forward(Arc::clone(tun), ways));
     }
     Ok(carriers)
 }
 
-async fn carry(tun: Arc<Tun>, mut ways: BTreeMap<Ipv4Addr, Way>) {
+async fn forward(tun: Arc<Tun>, mut ways: BTreeMap<Ipv4Addr, DirectedLink>) {
     let mut packet = [0; MTU_BYTES];
     // The read fails once the interface has gone, together with its node.
     while let Ok(length) = tun.read(&mut packet).await {
@@ -64,34 +71,34 @@ async fn carry(tun: Arc<Tun>, mut ways: BTreeMap<Ipv4Addr, Way>) {
 }
 
 /// One direction.
-struct Way {
+struct DirectedLink {
     direction: Direction,
-    matrix: Matrix,
-    gate: Gate,
+    matrix: LinkMatrix,
+    filter: PacketFilter,
     end: Arc<Tun>,
-    late: mpsc::Sender<Late>,
+    late: mpsc::Sender<DelayedPacket>,
     /// Sequence number of the last delayed packet.
     number: u64,
 }
 
-impl Way {
+impl DirectedLink {
     fn send(&mut self, packet: &mut [u8]) {
         let now = Instant::now();
-        let fate = self.gate.pass(&self.matrix.of(self.direction), packet, now);
+        let fate = self.filter.pass(&self.matrix.state(self.direction), packet, now);
         for hit in fate.hits {
-            self.matrix.note(self.direction, hit);
+            self.matrix.record(self.direction, hit);
         }
         for due in fate.due {
             let is_taken = if due <= now { self.end.write(packet).is_ok() } else { self.send_later(due, packet) };
             if !is_taken {
-                self.matrix.note(self.direction, Hit::Lost);
+                self.matrix.record(self.direction, LinkEffect::Lost);
             }
         }
     }
 
     fn send_later(&mut self, due: Instant, packet: &[u8]) -> bool {
         self.number += 1;
-        self.late.try_send(Late { due, number: self.number, packet: packet.to_vec() }).is_ok()
+        self.late.try_send(DelayedPacket { due, number: self.number, packet: packet.to_vec() }).is_ok()
     }
 }
 
@@ -103,7 +110,7 @@ fn destination(packet: &[u8]) -> Option<Ipv4Addr> {
 }
 
 /// Returns the header length of an IPv4 packet.
-fn head_bytes(packet: &[u8]) -> usize {
+fn header_bytes(packet: &[u8]) -> usize {
     packet.first().map_or(0, |first| usize::from(first & 0x0f) * 4)
 }
 
@@ -116,7 +123,7 @@ mod tests {
         let mut packet = [0; 40];
         packet[0] = 0x45;
         packet[16..20].copy_from_slice(&address(3).octets());
-        assert_eq!((destination(&packet), head_bytes(&packet)), (Some(address(3)), 20));
+        assert_eq!((destination(&packet), header_bytes(&packet)), (Some(address(3)), 20));
         packet[0] = 0x60;
         assert_eq!(destination(&packet), None);
         assert_eq!((destination(&[0x45; 19]), destination(&[])), (None, None));

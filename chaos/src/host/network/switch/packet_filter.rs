@@ -11,14 +11,14 @@ use rand_chacha::ChaCha8Rng;
 use tokio::time::Instant;
 
 use crate::host::network::Direction;
-use crate::host::network::link_state::{Hit, Impairment, Passage};
+use crate::host::network::link_state::{Impairment, LinkEffect, LinkState};
 use crate::scenario::Share;
 
 /// Extra delay of a reordered packet: many times the latency of a link between nodes.
-const OVERTAKEN_FOR: Duration = Duration::from_millis(5);
+const REORDER_DELAY: Duration = Duration::from_millis(5);
 
 /// Filter for one direction.
-pub(super) struct Gate {
+pub(super) struct PacketFilter {
     random: ChaCha8Rng,
     /// Due time of the previous packet, so that jitter preserves order.
     last_due: Instant,
@@ -27,13 +27,13 @@ pub(super) struct Gate {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Fate {
+pub(super) struct Decision {
     /// Arrival times of the packet: none, one or two.
     pub(super) due: Vec<Instant>,
-    pub(super) hits: Vec<Hit>,
+    pub(super) hits: Vec<LinkEffect>,
 }
 
-impl Gate {
+impl PacketFilter {
     pub(super) fn new(seed: u64, (from, to): Direction, now: Instant) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         random.set_stream(u64::from(from) << 16 | u64::from(to));
@@ -41,36 +41,36 @@ impl Gate {
     }
 
     /// Decides what happens to a packet, and corrupts it in place if so decided.
-    pub(super) fn pass(&mut self, passage: &Passage, packet: &mut [u8], now: Instant) -> Fate {
+    pub(super) fn pass(&mut self, passage: &LinkState, packet: &mut [u8], now: Instant) -> Decision {
         match passage {
-            Passage::Free => Fate { due: vec![now], hits: Vec::new() },
+            LinkState::Free => Decision { due: vec![now], hits: Vec::new() },
             // The switch cannot reset connections, and no scenario asks it to.
-            Passage::Cut | Passage::Reset => Fate { due: Vec::new(), hits: vec![Hit::Cut] },
-            Passage::Impaired(by) => self.impair(by, packet, now),
+            LinkState::Cut | LinkState::Reset => Decision { due: Vec::new(), hits: vec![LinkEffect::Cut] },
+            LinkState::Impaired(by) => self.impair(by, packet, now),
         }
     }
 
-    fn impair(&mut self, by: &Impairment, packet: &mut [u8], now: Instant) -> Fate {
+    fn impair(&mut self, by: &Impairment, packet: &mut [u8], now: Instant) -> Decision {
         if self.draws(by.loss) {
-            return Fate { due: Vec::new(), hits: vec![Hit::Lost] };
+            return Decision { due: Vec::new(), hits: vec![LinkEffect::Lost] };
         }
         let mut hits = Vec::new();
         if self.draws(by.corrupt) && self.change_a_byte(packet) {
-            hits.push(Hit::Corrupted);
+            hits.push(LinkEffect::Corrupted);
         }
         let mut due =
             (self.sent(by, packet.len(), now) + by.delay + by.jitter.mul_f64(self.random.random())).max(self.last_due);
         self.last_due = due;
         if due > now {
-            hits.push(Hit::Late);
+            hits.push(LinkEffect::Late);
         }
         if self.draws(by.reorder) {
-            due += OVERTAKEN_FOR;
-            hits.push(Hit::Reordered);
+            due += REORDER_DELAY;
+            hits.push(LinkEffect::Reordered);
         }
         let is_twice = self.draws(by.duplicate);
-        hits.extend(is_twice.then_some(Hit::Duplicated));
-        Fate { due: if is_twice { vec![due, due] } else { vec![due] }, hits }
+        hits.extend(is_twice.then_some(LinkEffect::Duplicated));
+        Decision { due: if is_twice { vec![due, due] } else { vec![due] }, hits }
     }
 
     fn draws(&mut self, share: Share) -> bool {
@@ -89,7 +89,7 @@ impl Gate {
     /// change always shows in a ones' complement sum, whereas two could cancel out. Returns false
     /// if the packet has no payload.
     fn change_a_byte(&mut self, packet: &mut [u8]) -> bool {
-        let head = super::head_bytes(packet);
+        let head = super::header_bytes(packet);
         let Some(body) = packet.get_mut(head..).filter(|body| !body.is_empty()) else { return false };
         let at = self.random.random_range(0..body.len());
         body[at] ^= self.random.random_range(1..=u8::MAX);
@@ -113,24 +113,24 @@ mod tests {
         packet
     }
 
-    fn fates(impairment: Impairment, packets: usize) -> Vec<Fate> {
+    fn fates(impairment: Impairment, packets: usize) -> Vec<Decision> {
         let now = Instant::now();
-        let mut gate = Gate::new(7, (1, 2), now);
-        let passage = Passage::Impaired(impairment);
+        let mut gate = PacketFilter::new(7, (1, 2), now);
+        let passage = LinkState::Impaired(impairment);
         (0..packets).map(|_| gate.pass(&passage, &mut packet(), now)).collect()
     }
 
-    fn count(fates: &[Fate], hit: Hit) -> usize {
+    fn count(fates: &[Decision], hit: LinkEffect) -> usize {
         fates.iter().filter(|fate| fate.hits.contains(&hit)).count()
     }
 
     #[test]
     fn free_link_passes_and_cut_link_drops() {
         let now = Instant::now();
-        let mut gate = Gate::new(7, (1, 2), now);
+        let mut gate = PacketFilter::new(7, (1, 2), now);
         let mut sent = packet();
-        assert_eq!(gate.pass(&Passage::Free, &mut sent, now), Fate { due: vec![now], hits: vec![] });
-        assert_eq!(gate.pass(&Passage::Cut, &mut sent, now), Fate { due: vec![], hits: vec![Hit::Cut] });
+        assert_eq!(gate.pass(&LinkState::Free, &mut sent, now), Decision { due: vec![now], hits: vec![] });
+        assert_eq!(gate.pass(&LinkState::Cut, &mut sent, now), Decision { due: vec![], hits: vec![LinkEffect::Cut] });
         assert_eq!(sent, packet());
     }
 
@@ -145,12 +145,17 @@ mod tests {
         };
         let fates = fates(all, 10_000);
         let near = |hit, wanted: usize| count(&fates, hit).abs_diff(wanted) < wanted / 5;
-        assert!(near(Hit::Lost, 2_000) && near(Hit::Reordered, 800) && near(Hit::Duplicated, 800) && near(Hit::Corrupted, 800));
+        assert!(
+            near(LinkEffect::Lost, 2_000)
+                && near(LinkEffect::Reordered, 800)
+                && near(LinkEffect::Duplicated, 800)
+                && near(LinkEffect::Corrupted, 800)
+        );
         assert!(fates.iter().all(|fate| fate.due.len()
-            == usize::from(!fate.hits.contains(&Hit::Lost)) + usize::from(fate.hits.contains(&Hit::Duplicated))));
+            == usize::from(!fate.hits.contains(&LinkEffect::Lost)) + usize::from(fate.hits.contains(&LinkEffect::Duplicated))));
         let hits = |direction| {
-            let mut gate = Gate::new(7, direction, Instant::now());
-            let mut pass = || gate.pass(&Passage::Impaired(all), &mut packet(), Instant::now()).hits;
+            let mut gate = PacketFilter::new(7, direction, Instant::now());
+            let mut pass = || gate.pass(&LinkState::Impaired(all), &mut packet(), Instant::now()).hits;
             (0..100).map(|_| pass()).collect::<Vec<_>>()
         };
         assert_eq!(hits((1, 2)), hits((1, 2)));
@@ -164,8 +169,8 @@ mod tests {
         let due: Vec<Instant> = fates(slow, 100).iter().map(|fate| fate.due[0]).collect();
         assert!(due.is_sorted() && due.iter().any(|one| *one != due[0]));
         let fates = fates(Impairment { reorder: share("5%"), ..slow }, 1_000);
-        let overtaken = |pair: &&[Fate]| pair[0].due[0] > pair[1].due[0];
-        assert!(fates.windows(2).filter(overtaken).all(|pair| pair[0].hits.contains(&Hit::Reordered)));
+        let overtaken = |pair: &&[Decision]| pair[0].due[0] > pair[1].due[0];
+        assert!(fates.windows(2).filter(overtaken).all(|pair| pair[0].hits.contains(&LinkEffect::Reordered)));
         assert!(fates.windows(2).any(|pair| overtaken(&pair)));
     }
 
@@ -173,18 +178,18 @@ mod tests {
     fn rate_limit_spaces_packets() {
         let rate = Impairment { bytes_per_s: Some(Size::try_from("1KiB".to_owned()).unwrap()), ..Default::default() };
         let fates = fates(rate, 3);
-        let gap = |pair: &[Fate]| pair[1].due[0] - pair[0].due[0];
+        let gap = |pair: &[Decision]| pair[1].due[0] - pair[0].due[0];
         // A hundred bytes of 1,024 a second.
         assert!(fates.windows(2).all(|pair| gap(pair) == Duration::from_nanos(97_656_250)));
     }
 
     #[test]
     fn corruption_changes_exactly_one_payload_byte() {
-        let (now, passage) = (Instant::now(), Passage::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
-        let mut gate = Gate::new(7, (1, 2), now);
+        let (now, passage) = (Instant::now(), LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() }));
+        let mut gate = PacketFilter::new(7, (1, 2), now);
         for _ in 0..1_000 {
             let mut changed = packet();
-            assert_eq!(gate.pass(&passage, &mut changed, now).hits, [Hit::Corrupted]);
+            assert_eq!(gate.pass(&passage, &mut changed, now).hits, [LinkEffect::Corrupted]);
             let differs = |at: &usize| changed[*at] != packet()[*at];
             let differing: Vec<usize> = (0..100).filter(differs).collect();
             assert!(matches!(differing[..], [at] if at >= 20), "{differing:?}");

@@ -8,15 +8,15 @@ use ratatui::buffer::Buffer;
 
 use super::*;
 use crate::host::network::Impairment;
-use crate::run::tui::model::{Faults, Said, Traffic};
+use crate::run::tui::model::{Faults, NodeStatus, Traffic};
 
-const COLOURED: Paint = Paint { is_coloured: true };
-const PLAIN: Paint = Paint { is_coloured: false };
+const COLOURED: Theme = Theme { is_coloured: true };
+const PLAIN: Theme = Theme { is_coloured: false };
 
 /// Three nodes. The leader, node 2, has a cut link to node 1 and a slow link to node 3, which is
 /// down.
 fn model() -> Model {
-    let said = |role, term| Said {
+    let said = |role, term| NodeStatus {
         member: 0,
         role,
         term,
@@ -28,9 +28,9 @@ fn model() -> Model {
     };
     let row = |node, state, role, term| NodeRow { node, state, said: Some(said(role, term)) };
     let mut links: std::collections::BTreeMap<_, _> =
-        [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)].map(|direction| (direction, Passage::Free)).into();
-    links.insert((2, 1), Passage::Cut);
-    links.insert((2, 3), Passage::Impaired(Impairment::default()));
+        [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)].map(|direction| (direction, LinkState::Free)).into();
+    links.insert((2, 1), LinkState::Cut);
+    links.insert((2, 3), LinkState::Impaired(Impairment::default()));
     Model {
         title: "smoke, seed 7".to_owned(),
         phase: "faults",
@@ -52,18 +52,29 @@ fn model() -> Model {
         },
         guards: vec!["wall_time 83 s of 10m".to_owned()],
         lights: vec![
-            Light { invariant: "V16", what: "one leader per term", shows: Shows::Held("terms with a leader: 4".to_owned()) },
-            Light { invariant: "V13", what: "same digest at same index", shows: Shows::Nothing("nothing yet".to_owned()) },
-            Light {
+            Indicator {
+                invariant: "V16",
+                what: "one leader per term",
+                shows: IndicatorState::Held("terms with a leader: 4".to_owned()),
+            },
+            Indicator {
+                invariant: "V13",
+                what: "same digest at same index",
+                shows: IndicatorState::Nothing("nothing yet".to_owned()),
+            },
+            Indicator {
                 invariant: "V6",
                 what: "money adds up",
-                shows: Shows::Broken { at: Duration::from_millis(41_200), seen: "node 2 at index 8: 1 IDR".to_owned() },
+                shows: IndicatorState::Broken {
+                    at: Duration::from_millis(41_200),
+                    seen: "node 2 at index 8: 1 IDR".to_owned(),
+                },
             },
         ],
     }
 }
 
-fn buffer(model: &Model, width: u16, height: u16, paint: Paint) -> Buffer {
+fn buffer(model: &Model, width: u16, height: u16, paint: Theme) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     terminal.draw(|frame| draw(frame, model, paint)).unwrap();
     terminal.backend().buffer().clone()

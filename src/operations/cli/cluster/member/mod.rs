@@ -79,7 +79,7 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
 }
 
 /// Calls the leader. Other nodes return `NOT_LEADER`, and the next address is tried.
-async fn ask<Q: Clone, A>(
+async fn call_leader<Q: Clone, A>(
     servers: &Servers,
     call: &Call,
     message: Q,
@@ -95,14 +95,14 @@ async fn ask<Q: Clone, A>(
 
 async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
     let call = Call::read("listing the members");
-    ask(servers, &call, ListMembersRequest {}, async |mut client, request| client.list_members(request).await).await
+    call_leader(servers, &call, ListMembersRequest {}, async |mut client, request| client.list_members(request).await).await
 }
 
 async fn show(global: &Global) -> Result<(), Failure> {
     let members = list(&global.admins()).await?;
     let rows = members.members.iter().map(|member| describe(member, &members)).collect();
     output::print_records(global.output, &["node", "role", "reachable", "lag", "matched", "peer", "client"], rows);
-    eprintln!("{}", plan::quorum(members.quorum.as_ref()));
+    eprintln!("{}", plan::describe_quorum(members.quorum.as_ref()));
     if members.joint {
         eprintln!(
             "a change of voters is in progress or was left unfinished: repeat the command that started it to complete it"
@@ -135,7 +135,7 @@ fn describe(member: &Member, all: &ListMembersResponse) -> Record {
 }
 
 async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
-    let (text, expires_at_ms) = make_token(&global.admins(), args.valid_for).await?;
+    let (text, expires_at_ms) = create_token(&global.admins(), args.valid_for).await?;
     output::print_record(global.output, vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))]);
     eprintln!(
         "start the new node with an empty data directory and no node.id in its configuration:\n  stampede node --config FILE \
@@ -145,7 +145,7 @@ async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
 }
 
 /// Generates the secret locally. Members receive only its hash, until the new node presents it.
-async fn make_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
+async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
     let (mut id, mut secret) = ([0; 16], [0; token::SECRET_BYTES]);
     for bytes in [&mut id[..], &mut secret[..]] {
         getrandom::fill(bytes).map_err(|error| {
@@ -158,7 +158,8 @@ async fn make_token(servers: &Servers, valid_for: Duration) -> Result<(String, i
         valid_for_ms: i64::try_from(valid_for.as_millis()).unwrap_or(i64::MAX),
     };
     let call = Call::write("creating a join token", "stampede member list", "stampede member add");
-    let made = ask(servers, &call, message, async |mut client, request| client.create_join_token(request).await).await?;
+    let made =
+        call_leader(servers, &call, message, async |mut client, request| client.create_join_token(request).await).await?;
     let text = token::encode(&JoinToken {
         cluster_id: made.cluster_id,
         cluster_name: made.cluster_name,
@@ -174,7 +175,7 @@ async fn promote(global: &Global, args: &PromoteArgs) -> Result<(), Failure> {
     let call = Call::write("promoting the node", "stampede member list", again);
     let message = PromoteMemberRequest { node_id: args.node_id, dry_run: args.dry_run };
     let servers = global.admins();
-    let made = ask(&servers, &call, message, async |mut client, request| client.promote_member(request).await).await?;
+    let made = call_leader(&servers, &call, message, async |mut client, request| client.promote_member(request).await).await?;
     print(global, args.node_id, made.plan, args.dry_run);
     Ok(())
 }
@@ -186,15 +187,15 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
     let servers = global.admins();
     let send = async |dry_run| {
         let message = RemoveMemberRequest { node_id, dry_run };
-        ask(&servers, &call, message, async |mut client, request| client.remove_member(request).await).await
+        call_leader(&servers, &call, message, async |mut client, request| client.remove_member(request).await).await
     };
     let planned = send(true).await?.plan;
     if args.confirmation.dry_run || planned.as_ref().is_some_and(|plan| plan.was_done) {
         print(global, node_id, planned, args.confirmation.dry_run);
         return Ok(());
     }
-    eprintln!("{}", plan::words(&format!("permanently removing node {node_id}"), planned.as_ref()));
-    args.confirmation.ask(&list(&servers).await?.cluster_name)?;
+    eprintln!("{}", plan::describe_change(&format!("permanently removing node {node_id}"), planned.as_ref()));
+    args.confirmation.require(&list(&servers).await?.cluster_name)?;
     print(global, node_id, send(false).await?.plan, false);
     Ok(())
 }

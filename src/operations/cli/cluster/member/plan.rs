@@ -23,8 +23,8 @@ pub(in crate::operations::cli) struct Confirmation {
 impl Confirmation {
     /// # Errors
     /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
-    pub(super) fn ask(&self, cluster_name: &str) -> Result<(), Failure> {
-        let Some(told) = self.confirm.clone().or_else(|| output::ask("type the cluster's name to continue:")) else {
+    pub(super) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
+        let Some(told) = self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:")) else {
             let message =
                 format!("this change to cluster {cluster_name} cannot be undone, and there is no terminal to confirm it on");
             return Err(Failure::new(
@@ -61,16 +61,16 @@ impl FromStr for NodeOrAddress {
     }
 }
 
-pub(super) fn quorum(of: Option<&Quorum>) -> String {
+pub(super) fn describe_quorum(of: Option<&Quorum>) -> String {
     let Some(of) = of else { return "unknown".to_owned() };
     let (voters, heard) = (of.voter_ids.len(), of.heard_ids.len());
     let more = heard.saturating_sub(of.size as usize);
     format!("{voters} voters, quorum {}, {heard} reachable: {more} more may be lost", of.size)
 }
 
-pub(super) fn words(change: &str, plan: Option<&MemberPlan>) -> String {
+pub(super) fn describe_change(change: &str, plan: Option<&MemberPlan>) -> String {
     let (before, after) = (plan.and_then(|plan| plan.before.as_ref()), plan.and_then(|plan| plan.after.as_ref()));
-    format!("{change}\n  before: {}\n  after:  {}", quorum(before), quorum(after))
+    format!("{change}\n  before: {}\n  after:  {}", describe_quorum(before), describe_quorum(after))
 }
 
 pub(super) fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
@@ -88,8 +88,8 @@ pub(super) fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> 
         ("outcome", json!(outcome)),
         ("voters_before", ids(before)),
         ("voters_after", ids(after)),
-        ("quorum_before", json!(quorum(before))),
-        ("quorum_after", json!(quorum(after))),
+        ("quorum_before", json!(describe_quorum(before))),
+        ("quorum_after", json!(describe_quorum(after))),
     ]
 }
 
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn confirmation_requires_the_cluster_name() {
         let given = |confirm: &str| Confirmation { dry_run: false, confirm: Some(confirm.to_owned()) };
-        assert!(given("rush").ask("rush").is_ok());
-        assert_eq!(given("rush").ask("other").unwrap_err().code, Code::RefusedForSafety);
+        assert!(given("rush").require("rush").is_ok());
+        assert_eq!(given("rush").require("other").unwrap_err().code, Code::RefusedForSafety);
     }
 }

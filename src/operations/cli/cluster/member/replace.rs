@@ -10,8 +10,8 @@ use clap::Args;
 use tokio::time::{Instant, sleep};
 
 use super::plan::{self, Confirmation, NodeOrAddress};
-use super::{ask, list, make_token};
-use crate::limits::{self, MEMBER_LOOK_PAUSE};
+use super::{call_leader, create_token, list};
+use crate::limits::{self, MEMBER_POLL_INTERVAL};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
@@ -38,20 +38,25 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     let members = list(&servers).await?;
     let found = new_member(&members, args);
     if found.is_none() && !is_member(&members, args.old) {
-        let message = format!("node {} is not a member, and neither is {}", args.old, shown(&args.with));
+        let message = format!("node {} is not a member, and neither is {}", args.old, describe_target(&args.with));
         return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
     }
     if args.confirmation.dry_run {
-        return foretell(global, &servers, args, &members, found).await;
+        return print_dry_run(global, &servers, args, &members, found).await;
     }
-    eprintln!("replacing node {} with {}: {}", args.old, shown(&args.with), plan::quorum(members.quorum.as_ref()));
-    args.confirmation.ask(&members.cluster_name)?;
+    eprintln!(
+        "replacing node {} with {}: {}",
+        args.old,
+        describe_target(&args.with),
+        plan::describe_quorum(members.quorum.as_ref())
+    );
+    args.confirmation.require(&members.cluster_name)?;
     let new = match found {
         Some(new) => new.node_id,
-        None => joined(&servers, args, deadline).await?,
+        None => wait_for_join(&servers, args, deadline).await?,
     };
     eprintln!("step 2 of 3: node {new} is a member; waiting until it has caught up");
-    caught_up(&servers, args, new, deadline).await?;
+    wait_for_catch_up(&servers, args, new, deadline).await?;
     eprintln!("step 3 of 3: swapping nodes {} and {new} in one change", args.old);
     let made = swap(&servers, args.old, new, false).await?;
     output::print_record(global.output, plan::record(new, made.as_ref(), false));
@@ -59,7 +64,7 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     Ok(())
 }
 
-fn shown(with: &NodeOrAddress) -> String {
+fn describe_target(with: &NodeOrAddress) -> String {
     match with {
         NodeOrAddress::Node(id) => format!("node {id}"),
         NodeOrAddress::PeerAddress(address) => format!("a new node at {address}"),
@@ -82,14 +87,14 @@ fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Optio
 }
 
 /// Step 1: prints a join token, and waits for a node to join with it.
-async fn joined(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Result<u64, Failure> {
+async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Result<u64, Failure> {
     if let NodeOrAddress::Node(id) = args.with {
         let message = format!("node {id} is not a member");
         return Err(Failure::new(Code::NotFound, message, "if it has not joined yet, pass its host:port to --with"));
     }
     let (least, most) = (limits::JOIN_TOKEN_VALID_MS_MIN, limits::JOIN_TOKEN_VALID_MS_MAX);
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
-    let (token, _) = make_token(servers, valid_for).await?;
+    let (token, _) = create_token(servers, valid_for).await?;
     eprintln!(
         "step 1 of 3: start the new node with an empty data directory and no node.id in its configuration:\n  stampede node \
          --config FILE --join {token}"
@@ -98,13 +103,13 @@ async fn joined(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Res
         if let Some(new) = new_member(&list(servers).await?, args) {
             return Ok(new.node_id);
         }
-        pause(deadline, args, || format!("{} has not joined within {}", shown(&args.with), waited(args))).await?;
+        pause(deadline, args, || format!("{} has not joined within {}", describe_target(&args.with), wait_limit(args))).await?;
     }
 }
 
 /// Step 2: waits for the new node to catch up. A lagging voter would delay every write that needs
 /// its acknowledgement.
-async fn caught_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: Instant) -> Result<(), Failure> {
+async fn wait_for_catch_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: Instant) -> Result<(), Failure> {
     loop {
         let members = list(servers).await?;
         let Some(member) = members.members.iter().find(|member| member.node_id == new) else {
@@ -115,19 +120,19 @@ async fn caught_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: In
             return Ok(());
         }
         let lacks = || match member.heard {
-            true => format!("node {new} is still {} log entries behind after {}", member.lag_entries, waited(args)),
-            false => format!("node {new} did not respond to the leader within {}", waited(args)),
+            true => format!("node {new} is still {} log entries behind after {}", member.lag_entries, wait_limit(args)),
+            false => format!("node {new} did not respond to the leader within {}", wait_limit(args)),
         };
         pause(deadline, args, lacks).await?;
     }
 }
 
-fn waited(args: &ReplaceArgs) -> humantime::FormattedDuration {
+fn wait_limit(args: &ReplaceArgs) -> humantime::FormattedDuration {
     humantime::format_duration(args.wait)
 }
 
 async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> String) -> Result<(), Failure> {
-    if Instant::now() + MEMBER_LOOK_PAUSE > deadline {
+    if Instant::now() + MEMBER_POLL_INTERVAL > deadline {
         let with = match &args.with {
             NodeOrAddress::Node(id) => id.to_string(),
             NodeOrAddress::PeerAddress(address) => address.clone(),
@@ -135,7 +140,7 @@ async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> Str
         let again = format!("run the command again to resume: stampede member replace {} --with {with}", args.old);
         return Err(Failure::new(Code::TimedOut, late(), again));
     }
-    sleep(MEMBER_LOOK_PAUSE).await;
+    sleep(MEMBER_POLL_INTERVAL).await;
     Ok(())
 }
 
@@ -144,11 +149,11 @@ async fn swap(servers: &Servers, old: u64, new: u64, dry_run: bool) -> Result<Op
     let again = format!("stampede member replace {old} --with {new}");
     let call = Call::write("swapping the nodes", "stampede member list", again);
     let message = ReplaceMemberRequest { old_node_id: old, new_node_id: new, dry_run };
-    let made = ask(servers, &call, message, async |mut client, request| client.replace_member(request).await).await?;
+    let made = call_leader(servers, &call, message, async |mut client, request| client.replace_member(request).await).await?;
     Ok(made.plan)
 }
 
-async fn foretell(
+async fn print_dry_run(
     global: &Global,
     servers: &Servers,
     args: &ReplaceArgs,
@@ -158,9 +163,9 @@ async fn foretell(
     let Some(new) = found else {
         eprintln!(
             "would create a token, wait for {} to join and catch up, and swap it with node {} in one change; currently {}",
-            shown(&args.with),
+            describe_target(&args.with),
             args.old,
-            plan::quorum(members.quorum.as_ref())
+            plan::describe_quorum(members.quorum.as_ref())
         );
         return Ok(());
     };

@@ -10,7 +10,7 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, Borders, Paragraph, Row, Sparkline, Table};
 use serde_json::json;
 
-use super::stats::{ClusterFigures, Figures, NodeFigures};
+use super::stats::{ClusterStats, NodeStats, Stats};
 use crate::operations::cli::output::Record;
 
 const COLUMNS: [(&str, u16); 9] = [
@@ -26,7 +26,7 @@ const COLUMNS: [(&str, u16); 9] = [
 ];
 
 /// Draws one frame. `speeds` holds the recent order rates, oldest first.
-pub(super) fn draw(frame: &mut Frame<'_>, figures: &Figures, speeds: &[u64]) {
+pub(super) fn draw(frame: &mut Frame<'_>, figures: &Stats, speeds: &[u64]) {
     let rows = u16::try_from(figures.nodes.len()).unwrap_or(u16::MAX);
     let heights =
         [Constraint::Length(2), Constraint::Length(rows.saturating_add(1)), Constraint::Fill(1), Constraint::Length(1)];
@@ -43,46 +43,46 @@ pub(super) fn draw(frame: &mut Frame<'_>, figures: &Figures, speeds: &[u64]) {
     frame.render_widget(Paragraph::new("q to quit"), foot);
 }
 
-fn headlines(cluster: &ClusterFigures) -> Vec<Line<'static>> {
+fn headlines(cluster: &ClusterStats) -> Vec<Line<'static>> {
     let leader = cluster.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader: node {leader}"));
     let first = format!("{}  {leader}", cluster.name);
     let second = format!(
         "orders/s {}  stamps/s {}  stock {}  refunds due {}  paid, not issued {}",
-        speed(cluster.orders_per_second),
-        speed(cluster.issued_per_second),
-        count(cluster.stock_free),
-        count(cluster.refunds_due),
-        count(cluster.paid_not_issued),
+        format_rate(cluster.orders_per_second),
+        format_rate(cluster.issued_per_second),
+        format_count(cluster.stock_free),
+        format_count(cluster.refunds_due),
+        format_count(cluster.paid_not_issued),
     );
     vec![Line::from(first).style(Style::new().add_modifier(Modifier::BOLD)), Line::from(second)]
 }
 
-fn row(node: &NodeFigures) -> Row<'static> {
+fn row(node: &NodeStats) -> Row<'static> {
     let style = match node.role.as_str() {
         "leader" => Style::new().add_modifier(Modifier::BOLD),
         "unreachable" => Style::new().add_modifier(Modifier::REVERSED),
         _ => Style::new(),
     };
     let disk = match (node.disk_free_bytes, node.disk_free_share) {
-        (Some(bytes), Some(share)) => format!("{} {:.0}%", room(bytes), share * 100.0),
+        (Some(bytes), Some(share)) => format!("{} {:.0}%", format_bytes(bytes), share * 100.0),
         _ => "-".to_owned(),
     };
     let cells = [
         node.name.clone(),
         node.role.clone(),
-        count(node.term),
-        count(node.applied),
-        count(node.lag),
-        speed(node.commands_per_second),
-        time(node.p99),
-        count(node.queued),
+        format_count(node.term),
+        format_count(node.applied),
+        format_count(node.lag),
+        format_rate(node.commands_per_second),
+        format_latency(node.p99),
+        format_count(node.queued),
         disk,
     ];
     Row::new(cells).style(style)
 }
 
 /// Returns one node's statistics in machine-readable form, with stable keys and base units.
-pub(super) fn record(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> Record {
+pub(super) fn record(cluster: &ClusterStats, node: &NodeStats, at: &str) -> Record {
     vec![
         ("at", json!(at)),
         ("cluster", json!(cluster.name)),
@@ -100,28 +100,28 @@ pub(super) fn record(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> 
 }
 
 /// Returns one node's statistics as a human-readable line.
-pub(super) fn line(cluster: &ClusterFigures, node: &NodeFigures, at: &str) -> String {
+pub(super) fn line(cluster: &ClusterStats, node: &NodeStats, at: &str) -> String {
     format!(
         "{at} node={} role={} term={} applied={} lag={} cmd/s={} p99={} queue={} disk_free={} orders/s={}",
         node.name,
         node.role,
-        count(node.term),
-        count(node.applied),
-        count(node.lag),
-        speed(node.commands_per_second),
-        time(node.p99),
-        count(node.queued),
-        node.disk_free_bytes.map_or_else(|| "-".to_owned(), room),
-        speed(cluster.orders_per_second),
+        format_count(node.term),
+        format_count(node.applied),
+        format_count(node.lag),
+        format_rate(node.commands_per_second),
+        format_latency(node.p99),
+        format_count(node.queued),
+        node.disk_free_bytes.map_or_else(|| "-".to_owned(), format_bytes),
+        format_rate(cluster.orders_per_second),
     )
 }
 
-fn count(value: Option<u64>) -> String {
+fn format_count(value: Option<u64>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
 /// Formats a per-second rate.
-fn speed(value: Option<f64>) -> String {
+fn format_rate(value: Option<f64>) -> String {
     match value {
         None => "-".to_owned(),
         Some(value) if value < 10.0 => format!("{value:.1}"),
@@ -129,14 +129,14 @@ fn speed(value: Option<f64>) -> String {
     }
 }
 
-fn time(value: Option<Duration>) -> String {
+fn format_latency(value: Option<Duration>) -> String {
     let Some(value) = value else { return "-".to_owned() };
     let ms = value.as_secs_f64() * 1e3;
     if ms < 10.0 { format!("{ms:.1}ms") } else { format!("{ms:.0}ms") }
 }
 
 /// Formats a size in the largest binary unit that fits.
-fn room(bytes: u64) -> String {
+fn format_bytes(bytes: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     let unit = UNITS.into_iter().find(|(_, size)| bytes >= *size);
     unit.map_or_else(|| format!("{bytes}B"), |(name, size)| format!("{}.{}{name}", bytes / size, bytes % size * 10 / size))
@@ -149,8 +149,8 @@ mod tests {
 
     use super::*;
 
-    fn figures() -> Figures {
-        let leader = NodeFigures {
+    fn figures() -> Stats {
+        let leader = NodeStats {
             name: "1".to_owned(),
             role: "leader".to_owned(),
             term: Some(3),
@@ -162,8 +162,8 @@ mod tests {
             disk_free_bytes: Some(25 << 30),
             disk_free_share: Some(0.5),
         };
-        let gone = NodeFigures { name: "10.0.0.7:7703".to_owned(), role: "unreachable".to_owned(), ..NodeFigures::default() };
-        let cluster = ClusterFigures {
+        let gone = NodeStats { name: "10.0.0.7:7703".to_owned(), role: "unreachable".to_owned(), ..NodeStats::default() };
+        let cluster = ClusterStats {
             name: "rush".to_owned(),
             leader: Some(1),
             orders_per_second: Some(617.0),
@@ -172,10 +172,10 @@ mod tests {
             refunds_due: Some(0),
             paid_not_issued: Some(0),
         };
-        Figures { cluster, nodes: vec![leader, gone] }
+        Stats { cluster, nodes: vec![leader, gone] }
     }
 
-    fn screen(width: u16, height: u16, figures: &Figures, speeds: &[u64]) -> Vec<String> {
+    fn screen(width: u16, height: u16, figures: &Stats, speeds: &[u64]) -> Vec<String> {
         let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
         terminal.draw(|frame| draw(frame, figures, speeds)).unwrap();
         let buffer = terminal.backend().buffer();
@@ -203,7 +203,7 @@ mod tests {
     fn draws_on_small_terminal_and_without_data() {
         assert!(screen(30, 3, &figures(), &[1])[0].starts_with("rush"));
         assert_eq!(screen(1, 1, &figures(), &[]).len(), 1);
-        assert_eq!(screen(60, 5, &Figures::default(), &[])[0].trim(), "no leader");
+        assert_eq!(screen(60, 5, &Stats::default(), &[])[0].trim(), "no leader");
     }
 
     #[test]

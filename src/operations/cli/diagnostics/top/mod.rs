@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use crate::clock;
-use crate::limits::HEALTH_LOOK_WITHIN;
+use crate::limits::HEALTH_POLL_TIMEOUT;
 use crate::operations::cli::Global;
 use crate::operations::cli::cluster::status::status_within;
 use crate::operations::cli::connection::{Call, Servers};
@@ -28,18 +28,18 @@ use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format};
 use crate::proto::admin::GetMetricsRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
-use page::Page;
-use stats::{Figures, Told, figures};
+use page::MetricsPage;
+use stats::{Sample, Stats, compute_stats};
 
 /// Number of rate samples kept for the graph: more than a screen is wide.
-const SPEEDS_MAX: usize = 500;
+const RATE_HISTORY_MAX: usize = 500;
 /// Interval at which the keyboard is polled.
 const KEY_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub(crate) struct TopArgs {
     /// Refresh interval
-    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_every)]
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = output::parse_interval)]
     every: Duration,
     /// Exit after this many refreshes
     #[arg(long, value_name = "NUMBER")]
@@ -50,43 +50,43 @@ pub(crate) struct TopArgs {
 }
 
 pub(crate) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> {
-    let looks = Looks { global, args, before: ask_all(global).await, speeds: VecDeque::new(), done: 0 };
+    let looks = Sampler { global, args, before: sample_all(global).await, rates: VecDeque::new(), done: 0 };
     let is_person =
         io::stdin().is_terminal() && io::stdout().is_terminal() && std::env::var_os("TERM").is_some_and(|t| t != "dumb");
     if is_person && !args.plain && global.output == Format::Table {
-        on_a_screen(looks).await.map_err(|error| {
+        run_full_screen(looks).await.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot use the terminal: {error}"), "use `stampede top --plain`")
         })
     } else {
-        in_lines(looks).await;
+        run_plain(looks).await;
         Ok(())
     }
 }
 
 /// Polls the nodes repeatedly, and computes rates between consecutive samples.
-struct Looks<'a> {
+struct Sampler<'a> {
     global: &'a Global,
     args: &'a TopArgs,
-    before: Vec<Told>,
+    before: Vec<Sample>,
     /// Orders per second, oldest first.
-    speeds: VecDeque<u64>,
+    rates: VecDeque<u64>,
     done: u64,
 }
 
-impl Looks<'_> {
+impl Sampler<'_> {
     /// Waits one interval, then polls. Returns `None` after the requested number of refreshes.
-    async fn next(&mut self) -> Option<Figures> {
+    async fn next(&mut self) -> Option<Stats> {
         if self.args.looks.is_some_and(|looks| self.done >= looks) {
             return None;
         }
         sleep(self.args.every).await;
-        let now = ask_all(self.global).await;
-        let figures = figures(&self.before, &now);
+        let now = sample_all(self.global).await;
+        let figures = compute_stats(&self.before, &now);
         self.before = now;
         self.done += 1;
-        self.speeds.push_back(rounded(figures.cluster.orders_per_second.unwrap_or(0.0)));
-        if self.speeds.len() > SPEEDS_MAX {
-            self.speeds.pop_front();
+        self.rates.push_back(rounded(figures.cluster.orders_per_second.unwrap_or(0.0)));
+        if self.rates.len() > RATE_HISTORY_MAX {
+            self.rates.pop_front();
         }
         Some(figures)
     }
@@ -97,16 +97,16 @@ fn rounded(speed: f64) -> u64 {
     speed.round() as u64
 }
 
-async fn in_lines(mut looks: Looks<'_>) {
+async fn run_plain(mut looks: Sampler<'_>) {
     let format = looks.global.output;
-    while let Some(Figures { cluster, nodes }) = looks.next().await {
+    while let Some(Stats { cluster, nodes }) = looks.next().await {
         let at = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(clock::unix_ms())).to_string();
         let shown = match format {
             Format::Table => {
                 let lines: Vec<String> = nodes.iter().map(|node| draw::line(&cluster, node, &at)).collect();
                 output::write_line(&lines.join("\n"))
             }
-            _ => output::print_look(format, &[], nodes.iter().map(|node| draw::record(&cluster, node, &at)).collect()),
+            _ => output::print_refresh(format, &[], nodes.iter().map(|node| draw::record(&cluster, node, &at)).collect()),
         };
         // Standard output was closed.
         if shown.is_err() {
@@ -116,13 +116,13 @@ async fn in_lines(mut looks: Looks<'_>) {
 }
 
 /// Runs until a key or a signal ends it. The terminal is restored on every exit, including a panic.
-async fn on_a_screen(mut looks: Looks<'_>) -> io::Result<()> {
+async fn run_full_screen(mut looks: Sampler<'_>) -> io::Result<()> {
     let (mut terminated, mut hung_up) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
     let mut terminal = ratatui::try_init()?;
     let mut keys = Keys::watch();
-    let mut shown = Figures::default();
+    let mut shown = Stats::default();
     let ended = loop {
-        let drawn = terminal.draw(|frame| draw::draw(frame, &shown, looks.speeds.make_contiguous()));
+        let drawn = terminal.draw(|frame| draw::draw(frame, &shown, looks.rates.make_contiguous()));
         if let Err(error) = drawn {
             break Err(error);
         }
@@ -133,7 +133,7 @@ async fn on_a_screen(mut looks: Looks<'_>) -> io::Result<()> {
             },
             key = keys.next() => match key {
                 Some(Key::Redraw) => {}
-                Some(Key::End) | None => break Ok(()),
+                Some(Key::Quit) | None => break Ok(()),
             },
             _ = terminated.recv() => break Ok(()),
             _ = hung_up.recv() => break Ok(()),
@@ -145,7 +145,7 @@ async fn on_a_screen(mut looks: Looks<'_>) -> io::Result<()> {
 }
 
 enum Key {
-    End,
+    Quit,
     /// The terminal was resized.
     Redraw,
 }
@@ -166,9 +166,9 @@ impl Keys {
             while !over.load(Ordering::Relaxed) {
                 let key = match event::poll(KEY_INTERVAL).and_then(|is_there| is_there.then(event::read).transpose()) {
                     Ok(None) => continue,
-                    Ok(Some(event)) => meaning(&event),
+                    Ok(Some(event)) => key_for(&event),
                     // The terminal is gone.
-                    Err(_) => Some(Key::End),
+                    Err(_) => Some(Key::Quit),
                 };
                 if key.is_some_and(|key| keys.blocking_send(key).is_err()) {
                     return;
@@ -192,12 +192,12 @@ impl Drop for Keys {
     }
 }
 
-fn meaning(event: &Event) -> Option<Key> {
+fn key_for(event: &Event) -> Option<Key> {
     match event {
-        Event::Key(KeyEvent { code: KeyCode::Char('q') | KeyCode::Esc, .. }) => Some(Key::End),
+        Event::Key(KeyEvent { code: KeyCode::Char('q') | KeyCode::Esc, .. }) => Some(Key::Quit),
         // In raw mode Ctrl-C arrives as an ordinary key.
         Event::Key(KeyEvent { code: KeyCode::Char('c'), modifiers, .. }) if modifiers.contains(KeyModifiers::CONTROL) => {
-            Some(Key::End)
+            Some(Key::Quit)
         }
         Event::Resize(..) => Some(Key::Redraw),
         _ => None,
@@ -206,21 +206,21 @@ fn meaning(event: &Event) -> Option<Key> {
 
 /// Polls all nodes concurrently, with a short timeout so that an unresponsive node delays no
 /// others.
-async fn ask_all(global: &Global) -> Vec<Told> {
-    let within = global.timeout.min(HEALTH_LOOK_WITHIN);
+async fn sample_all(global: &Global) -> Vec<Sample> {
+    let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
     let asked = global.admin.iter().map(async |address| {
         let (status, page) = join(status_within(global, address, within), metrics(global, address, within)).await;
-        Told { address: address.clone(), answer: status.ok().zip(page.ok()), at: Instant::now() }
+        Sample { address: address.clone(), response: status.ok().zip(page.ok()), at: Instant::now() }
     });
     join_all(asked).await
 }
 
-async fn metrics(global: &Global, address: &str, within: Duration) -> Result<Page, Failure> {
-    let servers = Servers { addresses: vec![address.to_owned()], within, ..global.admins() };
+async fn metrics(global: &Global, address: &str, within: Duration) -> Result<MetricsPage, Failure> {
+    let servers = Servers { addresses: vec![address.to_owned()], timeout: within, ..global.admins() };
     let call = Call::read("reading the metrics");
     let got =
         servers.call(&call, async |to| Client::new(to.channel()).get_metrics(to.request(GetMetricsRequest {})).await).await?;
-    Ok(Page::read(&got.page))
+    Ok(MetricsPage::parse(&got.page))
 }
 
 #[cfg(test)]
@@ -230,9 +230,9 @@ mod tests {
     #[test]
     fn only_q_escape_and_ctrl_c_quit() {
         let key = |code, modifiers| Event::Key(KeyEvent::new(code, modifiers));
-        let ends = |event| matches!(meaning(&event), Some(Key::End));
+        let ends = |event| matches!(key_for(&event), Some(Key::Quit));
         assert!(ends(key(KeyCode::Char('q'), KeyModifiers::NONE)) && ends(key(KeyCode::Esc, KeyModifiers::NONE)));
         assert!(ends(key(KeyCode::Char('c'), KeyModifiers::CONTROL)) && !ends(key(KeyCode::Char('c'), KeyModifiers::NONE)));
-        assert!(matches!(meaning(&Event::Resize(80, 24)), Some(Key::Redraw)));
+        assert!(matches!(key_for(&Event::Resize(80, 24)), Some(Key::Redraw)));
     }
 }

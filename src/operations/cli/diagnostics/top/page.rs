@@ -2,14 +2,14 @@
 
 /// Samples of one metrics page.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Page {
+pub(super) struct MetricsPage {
     /// Name, unparsed labels and value of each series.
     series: Vec<(String, String, f64)>,
 }
 
-impl Page {
+impl MetricsPage {
     /// Parses a page. Lines without a value are skipped, because the node may run another version.
-    pub(super) fn read(text: &str) -> Self {
+    pub(super) fn parse(text: &str) -> Self {
         let series = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
             let (series, value) = line.rsplit_once(' ')?;
             let (name, labels) = series.split_once('{').unwrap_or((series, ""));
@@ -82,7 +82,7 @@ no value
 
     #[test]
     fn sums_series_and_buckets() {
-        let page = Page::read(PAGE);
+        let page = MetricsPage::parse(PAGE);
         assert_eq!((page.sum("stampede_orders"), page.sum("stampede_raft_term")), (Some(9.0), Some(3.0)));
         assert_eq!(page.sum("stampede_order"), None);
         assert_eq!(page.buckets("took_seconds", &[]), [(0.1, 11.0), (f64::INFINITY, 12.0)]);

@@ -2,25 +2,25 @@
 
 use std::time::{Duration, Instant};
 
-use super::page::{Page, quantile};
+use super::page::{MetricsPage, quantile};
 use crate::operations::cli::ledger::order::short_name;
 use crate::proto::admin::{GetStatusResponse, NodeRole};
 
 /// Labels that select unary client calls.
-const CLIENTS_CALLS: [&str; 2] = ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
+const UNARY_CLIENT_CALLS: [&str; 2] = ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
 
 /// Status and metrics of one node at one time.
 #[derive(Debug, Clone)]
-pub(super) struct Told {
+pub(super) struct Sample {
     pub(super) address: String,
     /// `None` if the node did not respond.
-    pub(super) answer: Option<(GetStatusResponse, Page)>,
+    pub(super) response: Option<(GetStatusResponse, MetricsPage)>,
     pub(super) at: Instant,
 }
 
 /// Statistics of one node between two samples. Unknown values are `None`.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct NodeFigures {
+pub(super) struct NodeStats {
     /// Node id, or the address if the node did not respond.
     pub(super) name: String,
     pub(super) role: String,
@@ -40,7 +40,7 @@ pub(super) struct NodeFigures {
 
 /// Ledger statistics, from the node with the highest applied index.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct ClusterFigures {
+pub(super) struct ClusterStats {
     pub(super) name: String,
     pub(super) leader: Option<u64>,
     pub(super) orders_per_second: Option<f64>,
@@ -51,30 +51,30 @@ pub(super) struct ClusterFigures {
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Figures {
-    pub(super) cluster: ClusterFigures,
-    pub(super) nodes: Vec<NodeFigures>,
+pub(super) struct Stats {
+    pub(super) cluster: ClusterStats,
+    pub(super) nodes: Vec<NodeStats>,
 }
 
 /// Computes the statistics. Both samples must list the same nodes in the same order.
-pub(super) fn figures(before: &[Told], now: &[Told]) -> Figures {
-    let leader = now.iter().filter_map(|told| told.answer.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
+pub(super) fn compute_stats(before: &[Sample], now: &[Sample]) -> Stats {
+    let leader = now.iter().filter_map(|told| told.response.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
     let leader = leader.map(|(status, _)| status);
     let nodes = before.iter().zip(now).map(|(before, now)| node(before, now, leader)).collect();
-    Figures { cluster: cluster(before, now), nodes }
+    Stats { cluster: cluster(before, now), nodes }
 }
 
-fn node(before: &Told, now: &Told, leader: Option<&GetStatusResponse>) -> NodeFigures {
-    let Some((status, page)) = &now.answer else {
-        return NodeFigures { name: now.address.clone(), role: "unreachable".to_owned(), ..NodeFigures::default() };
+fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> NodeStats {
+    let Some((status, page)) = &now.response else {
+        return NodeStats { name: now.address.clone(), role: "unreachable".to_owned(), ..NodeStats::default() };
     };
-    let earlier = before.answer.as_ref().map(|(_, page)| page);
+    let earlier = before.response.as_ref().map(|(_, page)| page);
     let seconds = now.at.duration_since(before.at).as_secs_f64();
     let known = leader.and_then(|leader| leader.members.iter().find(|member| member.node_id == status.node_id));
-    let buckets = |page: &Page| page.buckets("grpc_server_handling_seconds", &CLIENTS_CALLS);
+    let buckets = |page: &MetricsPage| page.buckets("grpc_server_handling_seconds", &UNARY_CLIENT_CALLS);
     let p99 = earlier.and_then(|earlier| quantile(0.99, &buckets(earlier), &buckets(page)));
     let (free, size) = (page.sum("stampede_storage_disk_free_bytes"), page.sum("stampede_storage_disk_size_bytes"));
-    NodeFigures {
+    NodeStats {
         name: status.node_id.to_string(),
         role: short_name(status.role().as_str_name(), "NODE_ROLE_").as_str().unwrap_or_default().to_owned(),
         term: Some(status.term),
@@ -88,18 +88,18 @@ fn node(before: &Told, now: &Told, leader: Option<&GetStatusResponse>) -> NodeFi
     }
 }
 
-fn cluster(before: &[Told], now: &[Told]) -> ClusterFigures {
-    let furthest = |told: &[Told]| {
-        let answers = told.iter().filter_map(|told| Some((told.at, told.answer.clone()?)));
+fn cluster(before: &[Sample], now: &[Sample]) -> ClusterStats {
+    let furthest = |told: &[Sample]| {
+        let answers = told.iter().filter_map(|told| Some((told.at, told.response.clone()?)));
         answers.max_by_key(|(_, (status, _))| status.applied_index)
     };
-    let Some((at, (status, page))) = furthest(now) else { return ClusterFigures::default() };
+    let Some((at, (status, page))) = furthest(now) else { return ClusterStats::default() };
     let earlier = furthest(before);
     let per_second = |name| {
         let (earlier_at, (_, earlier)) = earlier.as_ref()?;
         rate(earlier, &page, name, at.saturating_duration_since(*earlier_at).as_secs_f64())
     };
-    ClusterFigures {
+    ClusterStats {
         name: status.cluster_name.clone(),
         leader: status.hears_leader.then_some(status.leader_id),
         orders_per_second: per_second("stampede_orders"),
@@ -112,7 +112,7 @@ fn cluster(before: &[Told], now: &[Told]) -> ClusterFigures {
 
 /// Returns the increase per second. A decrease counts as 0: it means that the node restarted, or
 /// that the sample comes from a lagging node.
-fn rate(before: &Page, now: &Page, name: &str, seconds: f64) -> Option<f64> {
+fn rate(before: &MetricsPage, now: &MetricsPage, name: &str, seconds: f64) -> Option<f64> {
     let came = now.sum(name)? - before.sum(name).unwrap_or(0.0);
     (seconds > 0.0).then_some(came.max(0.0) / seconds)
 }
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
     use crate::proto::admin::Member;
 
-    fn told(at: Instant, node_id: u64, role: NodeRole, applied: u64, page: &str) -> Told {
+    fn sample(at: Instant, node_id: u64, role: NodeRole, applied: u64, page: &str) -> Sample {
         let members = vec![Member { node_id: 2, lag_entries: 4, ..Member::default() }];
         let status = GetStatusResponse {
             node_id,
@@ -139,21 +139,27 @@ mod tests {
             members,
             ..GetStatusResponse::default()
         };
-        Told { address: format!("node-{node_id}:7703"), answer: Some((status, Page::read(page))), at }
+        Sample { address: format!("node-{node_id}:7703"), response: Some((status, MetricsPage::parse(page))), at }
     }
 
     #[test]
     fn rates_span_two_samples_and_use_the_most_advanced_node() {
         let start = Instant::now();
         let later = start + Duration::from_secs(2);
-        let silent = |at| Told { address: "node-3:7703".to_owned(), answer: None, at };
+        let silent = |at| Sample { address: "node-3:7703".to_owned(), response: None, at };
         let before = [
-            told(start, 1, NodeRole::Leader, 10, "stampede_orders{state=\"a\"} 10\nstampede_raft_commands_answered_total 5\n"),
-            told(start, 2, NodeRole::Follower, 9, "stampede_orders{state=\"a\"} 9\n"),
+            sample(
+                start,
+                1,
+                NodeRole::Leader,
+                10,
+                "stampede_orders{state=\"a\"} 10\nstampede_raft_commands_answered_total 5\n",
+            ),
+            sample(start, 2, NodeRole::Follower, 9, "stampede_orders{state=\"a\"} 9\n"),
             silent(start),
         ];
         let now = [
-            told(
+            sample(
                 later,
                 1,
                 NodeRole::Leader,
@@ -161,10 +167,10 @@ mod tests {
                 "stampede_orders{state=\"a\"} 30\nstampede_raft_commands_answered_total 25\nstampede_storage_disk_free_bytes 25\n\
                  stampede_storage_disk_size_bytes 100\n",
             ),
-            told(later, 2, NodeRole::Follower, 26, "stampede_orders{state=\"a\"} 26\n"),
+            sample(later, 2, NodeRole::Follower, 26, "stampede_orders{state=\"a\"} 26\n"),
             silent(later),
         ];
-        let figures = figures(&before, &now);
+        let figures = compute_stats(&before, &now);
         assert_eq!((figures.cluster.name.as_str(), figures.cluster.leader), ("rush", Some(1)));
         assert_eq!(figures.cluster.orders_per_second, Some(10.0));
         let [leader, follower, gone] = &figures.nodes[..] else { panic!("{figures:?}") };
