@@ -70,7 +70,7 @@ fn judge(folder: &Path) {
     let bytes = std::fs::metadata(run.history()).unwrap().len();
     let started = Instant::now();
     let verdict = recheck(&run).unwrap();
-    println!("judged   {} calls, a history of {bytes} bytes", verdict.calls.total);
+    println!("checked  {} calls, a history of {bytes} bytes", verdict.calls.total);
     println!("took     {:.1} s, including the reports", started.elapsed().as_secs_f64());
     let CheckDurations { reading, replaying, lots, whole } = verdict.judging_ms;
     println!(

@@ -158,7 +158,7 @@ fn print_verdict(verdict: &Verdict) {
             (0, true) => "held".to_owned(),
             (0, false) => "inconclusive".to_owned(),
             (count, _) if finding.only_missed_objectives() => format!("objective missed {count} times"),
-            (count, _) => format!("BROKEN {count} times"),
+            (count, _) => format!("VIOLATED {count} times"),
         };
         say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
         print_violations(&finding.shown);
@@ -182,7 +182,7 @@ fn print_verdict(verdict: &Verdict) {
         say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak {peak_per_s}");
     }
     verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
-    say!("judged  {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
+    say!("checked {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
     say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         say!("pauses  in writes around {count} leader kills: median {median} ms, longest {max} ms");

@@ -209,7 +209,7 @@ fn short_drill_holds_and_recheck_agrees() {
     let facts = RunFacts::read(&RunFolder::open(run).unwrap()).unwrap();
     assert!(facts.versions["stampede"].starts_with("version "), "{:?}", facts.versions);
     assert!(printed.contains(&format!("build   stampede {}", facts.versions["stampede"])), "{printed}");
-    let judged = format!("judged  {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
+    let judged = format!("checked {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
     assert!(printed.contains(&judged), "{printed}");
     let exit = facts.exit.and_then(Exit::of).unwrap();
     assert_eq!(printed.lines().last(), Some(format!("exit    {} ({})", exit as u8, exit.meaning()).as_str()));

@@ -161,7 +161,7 @@ fn write_findings(text: &mut String, findings: &[Finding]) -> fmt::Result {
             writeln!(text, "unsure    {} {}: {why}", finding.id, finding.name)?;
         }
         if finding.violations > 0 {
-            let state = if finding.only_missed_objectives() { "missed" } else { "BROKEN" };
+            let state = if finding.only_missed_objectives() { "missed" } else { "VIOLATED" };
             writeln!(text, "{state}    {} {}: {} times", finding.id, finding.name, finding.violations)?;
         }
         let (timing, safety): (Vec<_>, Vec<_>) =

@@ -41,12 +41,12 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
     for line in ["\nsafety      held", "\nobjectives  missed: V14", "\nverdict safety held, objectives missed"] {
         assert!(printed.contains(line), "{printed}");
     }
-    assert!(!printed.contains("BROKEN"), "{printed}");
+    assert!(!printed.contains("VIOLATED"), "{printed}");
     assert_eq!(verdicts(&run), json!(["violated", "held", "missed"]));
     let page = fs::read_to_string(run.join("report.html")).unwrap();
     assert!(page.contains(">safety held, objectives missed</h1>") && !page.contains("<header class=\"violated\""));
     let (_, shown) = tool("show", &run, &[]);
-    assert!(shown.contains("objectives missed: V14") && !shown.contains("BROKEN"), "{shown}");
+    assert!(shown.contains("objectives missed: V14") && !shown.contains("VIOLATED"), "{shown}");
 }
 
 #[test]
