@@ -2,8 +2,8 @@
 //!
 //! A call's outcome is known or unknown, never "failed": `classify` applies the error contract, and
 //! anything that does not state its effect is unknown. After a timeout the client keeps listening
-//! for [`limits::LATE_RESPONSE_TIMEOUT`], and a late response counts as an observation. A call whose
-//! caller is cancelled is recorded as unknown too.
+//! for [`limits::LATE_RESPONSE_TIMEOUT`], and a late response counts as an observation. A call
+//! whose caller is cancelled is recorded as unknown too.
 //!
 //! Each connection has a concurrency limit. A further call waits for a slot here, where it can
 //! still be cancelled, and gets its whole deadline once it is sent. In the unbounded queue of

@@ -2,8 +2,8 @@
 //!
 //! Each fault is undone before the next one fires, so no schedule removes the majority for longer
 //! than it states. Only the faults of one condition, and those marked `beside`, may overlap
-//! (`schedule`). They belong to different exclusion groups ([`crate::scenario::ExclusionGroup`]), so undoing
-//! one leaves the others in place.
+//! (`schedule`). They belong to different exclusion groups ([`crate::scenario::ExclusionGroup`]),
+//! so undoing one leaves the others in place.
 //!
 //! A target is chosen when its fault fires (`target`). Overlapping faults choose all their targets
 //! when the first one fires. A fault that finds no target, or whose condition never becomes true,

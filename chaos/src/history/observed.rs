@@ -134,7 +134,7 @@ pub struct SerialsSeen {
 }
 
 /// Fold of the printed codes. The checker computes the codes itself and compares folds, so ten
-/// thousand codes take the space of one. Build it with [`CodesSeen::state`].
+/// thousand codes take the space of one. Build it with [`CodesSeen::of`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CodesSeen {
     /// 0: the answer carried none.

@@ -92,7 +92,7 @@ const PLOTS: [Plot; 5] = [
     },
     Plot {
         title: "Unknown",
-        unit: "abandoned calls/s",
+        unit: "calls/s",
         scale: Scale::Linear,
         curves: &[Curve { name: "unknown", colour: "bad", of: |slice, width_ms| rate(slice.unknown, width_ms) }],
     },

@@ -9,8 +9,8 @@
 //! overtake an order. On a stream, a batch may depend on an earlier one that is still pending: a
 //! payment that overtook its order would find no order and become a refund due. So a stream's batch
 //! never enters a higher lane than the stream's pending batches ([`StreamOrder`]), and a lane's
-//! stream batches are proposed in arrival order, even on a retry ([`Eligibility::streams`]). A request's
-//! commands are never split.
+//! stream batches are proposed in arrival order, even on a retry ([`Eligibility::streams`]). A
+//! request's commands are never split.
 //!
 //! Load shedding is in `admission`, and the timing of batches in the parent module.
 

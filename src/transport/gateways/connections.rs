@@ -4,10 +4,10 @@
 //! own deadline covers the body.
 //!
 //! Excess connections wait in arrival order, and not for long: while the port is full, each
-//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a client that only
-//! opens connections, sends byte by byte, or never reads its responses cannot lock a gateway out. A
-//! complete notification is always read and answered, however late this node gets to it. There is
-//! no per-address limit, because behind a proxy all gateways share one address.
+//! connection gets one response and [`ConnectionLimits::grace_period`] to send its request. So a
+//! client that only opens connections, sends byte by byte, or never reads its responses cannot lock
+//! a gateway out. A complete notification is always read and answered, however late this node gets
+//! to it. There is no per-address limit, because behind a proxy all gateways share one address.
 
 use std::convert::Infallible;
 use std::io;

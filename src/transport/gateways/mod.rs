@@ -1,8 +1,8 @@
 //! Webhook notifications from payment gateways, received over [`http`].
 //!
-//! One file per gateway turns a raw request into a [`Notification`]. It authenticates the sender first
-//! and interprets the rest afterwards. The ledger decides what a payment means: a notification
-//! becomes the same `RecordPayment` command as a gRPC call.
+//! One file per gateway turns a raw request into a [`Notification`]. It authenticates the sender
+//! first and interprets the rest afterwards. The ledger decides what a payment means: a
+//! notification becomes the same `RecordPayment` command as a gRPC call.
 //!
 //! Money is never dropped. A payment for another system's order is still recorded, under an id that
 //! no buyer can have chosen ([`ForeignIds`]), and becomes a refund due. A notification with an
