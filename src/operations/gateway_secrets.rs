@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::config::Gateways;
+use super::config::{Gateways, input};
 use crate::limits::GATEWAY_SECRETS_MAX;
 use crate::transport::gateways::{Secret, Secrets};
 
@@ -18,9 +18,8 @@ pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
 
 fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
     let shown = path.display();
-    let text = std::fs::read_to_string(path).map_err(|error| format!("{key}: cannot read {shown}: {error}"))?;
-    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    let secrets: Vec<Secret> = lines.map(Secret::new).collect();
+    let text = input::read_file(path).map_err(|error| format!("{key}: cannot read {shown}: {error}"))?;
+    let secrets: Vec<Secret> = input::content_lines(&text).map(Secret::new).collect();
     if secrets.is_empty() || secrets.len() > GATEWAY_SECRETS_MAX {
         let count = secrets.len();
         return Err(format!("{key}: {shown} must contain 1 to {GATEWAY_SECRETS_MAX} secrets, one per line, but has {count}"));
@@ -47,6 +46,7 @@ mod tests {
     fn reads_one_or_two_secrets_and_skips_comments() {
         assert_eq!(read_text("# since May\n one \n\n").unwrap().midtrans.len(), 1);
         assert_eq!(read_text("one\ntwo").unwrap().midtrans.len(), 2);
+        assert_eq!(read_text("\u{feff}# saved on Windows\r\none\r\ntwo\r\n").unwrap().midtrans.len(), 2);
         assert!(read(&none()).unwrap().is_empty());
     }
 

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::config::input;
 use crate::domain::serial_code::SerialKey;
 
 /// Bytes of the key; two hexadecimal digits each in the file.
@@ -20,8 +21,8 @@ pub struct KeyFile {
 /// The file cannot be read or holds no valid key. The message never shows its contents.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
-    let text = std::fs::read_to_string(path).map_err(|error| format!("serials.key_file: cannot read {shown}: {error}"))?;
-    let digits: String = text.lines().map(str::trim).filter(|line| !line.starts_with('#')).collect();
+    let text = input::read_file(path).map_err(|error| format!("serials.key_file: cannot read {shown}: {error}"))?;
+    let digits: String = input::content_lines(&text).flat_map(str::split_whitespace).collect();
     let key = parse(&digits).ok_or_else(|| {
         format!("serials.key_file: {shown} must contain {} hexadecimal digits, not counting # comment lines", KEY_BYTES * 2)
     })?;
@@ -55,6 +56,8 @@ mod tests {
         let bare = read_text(&"07".repeat(32)).unwrap();
         let marked = read_text(&format!("# DEVELOPMENT only\n{}\n", "07".repeat(32))).unwrap();
         assert_eq!(bare.key.key_check(), marked.key.key_check());
+        let saved = read_text(&format!("\u{feff}{0}\r\n{0}\r\n", "0707 ".repeat(8))).unwrap();
+        assert_eq!(bare.key.key_check(), saved.key.key_check());
         assert!(marked.is_for_development && !bare.is_for_development);
     }
 

@@ -32,8 +32,13 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
         ConfigCommand::Validate(args) => {
             let loaded = load(args)?;
             node::read_key(&loaded.config)?;
-            for warning in &loaded.warnings {
+            node::read_gateway_secrets(&loaded.config)?;
+            for warning in loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)) {
                 eprintln!("warning: {warning}");
+            }
+            if !loaded.mistakes.is_empty() {
+                let next = "correct it before the node starts, or its peers will not reach it";
+                return Err(Failure::new(Code::Configuration, loaded.mistakes.join("\n"), next));
             }
             match loaded.config.node.id {
                 0 => eprintln!("the configuration is valid for a node that joins, or has joined, with a token"),

@@ -61,7 +61,10 @@ const COMPOSE: &Files = &[
 pub(super) enum GenerateCommand {
     /// Print a shell completion script to source or install: `source <(stampede generate completion
     /// bash)`
-    Completion { shell: Shell },
+    Completion {
+        #[arg(ignore_case = true)]
+        shell: Shell,
+    },
     /// Print the main manual page; with --dir, write a page for each command
     Man(Folder),
     /// Print the Prometheus recording rules and alerts as one file

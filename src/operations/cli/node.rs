@@ -7,6 +7,7 @@ use tokio::runtime::Runtime;
 use super::exit::{Code, Failure};
 use super::{ConfigArgs, configuration};
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
+use crate::operations::config::input;
 use crate::operations::node::stop::StopRequests;
 use crate::operations::{node, telemetry};
 
@@ -36,7 +37,8 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
     let ended = consensus.block_on(async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
-        node::run(&loaded, &log, args.join.as_deref(), requests, clients.handle()).await
+        let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
+        node::run(&loaded, &log, join, requests, clients.handle()).await
     });
     if let Err(Failure { code, message, next }) = &ended {
         tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");

@@ -13,6 +13,7 @@ use serde_json::{Map, Value};
 
 use super::exit::{Code, Failure};
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
+use crate::operations::config::input;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Format {
@@ -60,7 +61,7 @@ pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Recor
 
 /// Parses a refresh interval.
 pub(super) fn parse_interval(text: &str) -> Result<Duration, String> {
-    let every = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let every = input::duration(text)?;
     if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
         return Ok(every);
     }

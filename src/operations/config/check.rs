@@ -121,3 +121,37 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
     }
     warnings
 }
+
+/// A listener whose port is not the one in this node's entry of `cluster.members`.
+pub(super) struct PortMismatch {
+    pub(super) message: String,
+    /// Peers would call another port of the very IP address that the node listens on. NAT and a
+    /// container's port mapping, which explain other mismatches, change the IP address too.
+    pub(super) is_mistake: bool,
+}
+
+pub(super) fn port_mismatches(config: &Config) -> Vec<PortMismatch> {
+    let members = &config.cluster.members;
+    let Some(me) = members.iter().find(|member| member.id == config.node.id) else { return Vec::new() };
+    let has_callers = members.len() > 1 && me.dial.is_none();
+    let listeners = [
+        ("peer", config.listen.peer, &me.peer, &config.advertise.peer, has_callers),
+        ("client", config.listen.client, &me.client, &config.advertise.client, false),
+    ];
+    let mut mismatches = Vec::new();
+    for (name, listens, listed, advertised, is_needed) in listeners {
+        let Some((host, port)) = listed.rsplit_once(':') else { continue };
+        if port.parse() == Ok(listens.port()) || advertised == listed {
+            continue;
+        }
+        let is_same_host = host.trim_matches(['[', ']']).parse() == Ok(listens.ip())
+            || host.eq_ignore_ascii_case("localhost") && listens.ip().is_loopback();
+        let message = format!(
+            "listen.{name} is {listens}, but cluster.members lists node {} at {listed}: use the same port in both; if that \
+             port is forwarded to this one, confirm it with advertise.{name} = \"{listed}\"",
+            me.id
+        );
+        mismatches.push(PortMismatch { message, is_mistake: is_needed && is_same_host });
+    }
+    mismatches
+}

@@ -6,19 +6,30 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::ConfigError;
 use super::schema::{KEYS, Key, SECTIONS};
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
+use super::{ConfigError, input};
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 /// Between section and field.
 const ENVIRONMENT_SEPARATOR: &str = "__";
-/// Variables with the same prefix that are not configuration keys. The CLI, the build and the tests
-/// use them.
-const OTHER_VARIABLES: [&str; 10] =
-    ["SERVER", "ADMIN", "WEBHOOK", "JOIN", "REVISION", "SIM_SEED", "SIM_TRACE", "CRASH_POINT", "CRASH_TEST_DIR", "PLANTED_BUG"];
+/// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
+/// build and the tests use them.
+const OTHER_VARIABLES: [&str; 11] = [
+    "IMAGE",
+    "SERVER",
+    "ADMIN",
+    "WEBHOOK",
+    "JOIN",
+    "REVISION",
+    "SIM_SEED",
+    "SIM_TRACE",
+    "CRASH_POINT",
+    "CRASH_TEST_DIR",
+    "PLANTED_BUG",
+];
 /// Fragments of the variable names that Kubernetes sets for each service in the pod's namespace,
 /// including a service named `stampede`.
 const KUBERNETES_MARKS: [&str; 3] = ["SERVICE_HOST", "SERVICE_PORT", "PORT_"];
@@ -99,24 +110,25 @@ impl Values {
     }
 }
 
-pub(super) fn merge(sources: &Sources) -> Result<Values, ConfigError> {
+/// Returns the values that the sources set, and warnings.
+pub(super) fn merge(sources: &Sources) -> Result<(Values, Vec<String>), ConfigError> {
     let mut values = Values::default();
-    let mut problems = Vec::new();
+    let (mut problems, mut warnings) = (Vec::new(), Vec::new());
     for path in &sources.files {
         read_file(path, &mut values, &mut problems);
     }
     for (name, text) in &sources.environment {
-        read_variable(name, text, &mut values, &mut problems);
+        read_variable(name, text, &mut values, &mut problems, &mut warnings);
     }
     for flag in &sources.flags {
         read_flag(flag, &mut values, &mut problems);
     }
-    if problems.is_empty() { Ok(values) } else { Err(ConfigError { problems }) }
+    if problems.is_empty() { Ok((values, warnings)) } else { Err(ConfigError { problems }) }
 }
 
 fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     let shown = path.display();
-    let table = match std::fs::read_to_string(path) {
+    let table = match input::read_file(path) {
         Ok(text) => match text.parse::<toml::Table>() {
             Ok(table) => table,
             Err(error) => return problems.push(format!("{shown} is not valid TOML: {error}")),
@@ -148,22 +160,27 @@ fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     }
 }
 
-fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut Vec<String>) {
-    let Some(rest) = variable.strip_prefix(ENVIRONMENT_PREFIX) else { return };
+fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut Vec<String>, warnings: &mut Vec<String>) {
+    let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
+    let is_empty = input::unquote(text).is_empty();
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
         let is_of_kubernetes = rest.ends_with("PORT") || KUBERNETES_MARKS.iter().any(|mark| rest.contains(mark));
-        if !OTHER_VARIABLES.contains(&rest) && !is_of_kubernetes {
-            problems.push(format!("unknown variable {variable}; the closest match is {}", nearest_variable(rest)));
+        if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_of_kubernetes {
+            warnings.push(format!("ignoring unknown variable {variable}; the closest match is {}", nearest_variable(rest)));
         }
         return;
     };
-    let name = format!("{}.{}", section.to_ascii_lowercase(), field.to_ascii_lowercase());
+    let name = format!("{section}.{field}").to_ascii_lowercase();
+    // Templates leave a variable empty to mean unset. Where empty is a value, it clears the key.
+    if is_empty && find(&name).is_some_and(|key| key.kind.read_text("").is_err()) {
+        return;
+    }
     read_one(&name, text, Origin::Environment(variable.to_owned()), values, problems);
 }
 
 fn read_flag(flag: &str, values: &mut Values, problems: &mut Vec<String>) {
     match flag.split_once('=') {
-        Some((name, text)) => read_one(name.trim(), text.trim(), Origin::Flag, values, problems),
+        Some((name, text)) => read_one(&input::trim(name).to_ascii_lowercase(), text.trim(), Origin::Flag, values, problems),
         None => problems.push(format!("--set {flag}: expected section.field=value")),
     }
 }

@@ -8,6 +8,7 @@
 //! Settings that must always be identical on all nodes are replicated, not configured.
 
 mod check;
+pub(crate) mod input;
 mod layers;
 mod print;
 mod schema;
@@ -46,6 +47,9 @@ pub struct LoadedConfig {
     values: layers::Values,
     /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
+    /// Those of the warnings that are almost certainly mistakes. `config validate` fails on them,
+    /// but a node starts, because it may have been running with them.
+    pub mistakes: Vec<String>,
 }
 
 impl LoadedConfig {
@@ -61,11 +65,16 @@ impl LoadedConfig {
 /// # Errors
 /// Each problem names the key, the limit, and the file, variable or flag at fault.
 pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
-    let mut values = layers::merge(sources)?;
+    let (mut values, mut warnings) = layers::merge(sources)?;
     values.fill_defaults()?;
     let config = Config::from_values(&values);
-    let warnings = check::check(&config)?;
-    Ok(LoadedConfig { config, values, warnings })
+    warnings.extend(check::check(&config)?);
+    let mut mistakes = Vec::new();
+    for mismatch in check::port_mismatches(&config) {
+        mistakes.extend(mismatch.is_mistake.then(|| mismatch.message.clone()));
+        warnings.push(mismatch.message);
+    }
+    Ok(LoadedConfig { config, values, warnings, mistakes })
 }
 
 #[cfg(test)]

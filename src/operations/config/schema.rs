@@ -136,7 +136,8 @@ sections! {
     }
 
     /// Addresses at which a node that joins with a token is reached. Other nodes take theirs from
-    /// `cluster.members`. If empty, the listen address is used.
+    /// `cluster.members`, and repeat one here only to confirm that it is forwarded to a listener
+    /// with another port. If empty, the listen address is used.
     advertise: Advertise {
         /// Advertised address of the client listener.
         /// If wrong: clients are redirected to an address where there is no leader.

@@ -1,6 +1,6 @@
 //! Byte sizes in the configuration, such as `"64MiB"`.
 //!
-//! The unit is required and must be binary: `1GB` is rejected because it is ambiguous.
+//! The unit is required. `GB` and `G` are powers of 1000, and `GiB` and `Gi` powers of 1024.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,8 +8,16 @@ use std::str::FromStr;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Size(u64);
 
-/// Largest first. `B` must come last, because every other unit ends with it.
-const UNITS: [(&str, u64); 5] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
+/// Units for printing, largest first.
+const UNITS: [(&str, u64); 7] = [
+    ("TiB", bytesize::TIB),
+    ("TB", bytesize::TB),
+    ("GiB", bytesize::GIB),
+    ("GB", bytesize::GB),
+    ("MiB", bytesize::MIB),
+    ("MB", bytesize::MB),
+    ("KiB", bytesize::KIB),
+];
 
 impl Size {
     #[must_use]
@@ -27,9 +35,13 @@ impl FromStr for Size {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
-        let (number, unit) = UNITS.iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit))).ok_or(())?;
-        let number: u64 = number.trim_end().parse().map_err(|_| ())?;
-        number.checked_mul(*unit).map(Self).ok_or(())
+        // A bare 1024 may have been meant as megabytes.
+        if text != "0" && !text.ends_with(|c: char| c.is_ascii_alphabetic()) {
+            return Err(());
+        }
+        let size: bytesize::ByteSize = text.replace(char::is_whitespace, " ").parse().map_err(drop)?;
+        // The library saturates.
+        if size.as_u64() == u64::MAX { Err(()) } else { Ok(Self(size.as_u64())) }
     }
 }
 
@@ -48,7 +60,7 @@ mod tests {
 
     #[test]
     fn size_round_trips_through_text() {
-        for text in ["0B", "1B", "1000B", "64KiB", "1536MiB", "1GiB", "2TiB"] {
+        for text in ["0B", "1B", "1000B", "64KiB", "1536MiB", "1GiB", "2TiB", "1GB", "1500MB"] {
             assert_eq!(text.parse::<Size>().unwrap().to_string(), text);
         }
         assert_eq!("1024 MiB".parse::<Size>().unwrap().to_string(), "1GiB");
@@ -56,8 +68,23 @@ mod tests {
     }
 
     #[test]
+    fn takes_decimal_units_fractions_and_any_case() {
+        let table = [
+            ("1GB", 1_000_000_000),
+            ("1 g", 1_000_000_000),
+            ("1.5GiB", 3 << 29),
+            ("1gib", 1 << 30),
+            ("2Gi", 2 << 30),
+            ("0", 0),
+        ];
+        for (text, bytes) in table {
+            assert_eq!(text.parse(), Ok(Size::of(bytes)), "{text}");
+        }
+    }
+
+    #[test]
     fn rejects_missing_unit_unknown_unit_and_bad_number() {
-        for text in ["", "1", "GiB", "1GB", "1gib", "1.5GiB", "-1GiB", "99999999999TiB"] {
+        for text in ["", "1", "GiB", "1.5", "1GX", "1,5GiB", "-1GiB", "99999999999TiB"] {
             assert_eq!(text.parse::<Size>(), Err(()), "{text}");
         }
     }

@@ -82,32 +82,92 @@ fn unknown_key_error_names_file_and_valid_keys() {
     }
 }
 
-#[test]
-fn unknown_variable_is_rejected_and_client_variables_are_ignored() {
+fn with_variables(variables: &[(&str, &str)]) -> Result<LoadedConfig, ConfigError> {
     let files = Files::new();
-    let mut sources = Sources { files: vec![files.file("least.toml", MINIMAL)], ..Sources::default() };
-    sources.environment = vec![("STAMPEDE_SERVER".into(), "127.0.0.1:1".into())];
-    load(&sources).unwrap();
-    sources.environment = vec![("STAMPEDE_RAFT__HEARTBEATS".into(), "1ms".into())];
-    let error = load(&sources).unwrap_err();
-    let nearest = |variable: &str| {
-        let environment = vec![(variable.to_owned(), "1ms".to_owned())];
-        load(&Sources { environment, ..sources.clone() }).map_or_else(|error| error.problems.concat(), |_| String::new())
-    };
+    let environment = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    let text = format!("{MINIMAL}\n[log]\nlevel = \"warn\"\n[gateways]\nxendit_tokens_file = \"tokens\"");
+    load(&Sources { files: vec![files.file("least.toml", &text)], environment, ..Sources::default() })
+}
+
+#[test]
+fn unrelated_variable_warns_at_most_and_mistyped_key_is_rejected() {
+    let warnings = |variable| with_variables(&[(variable, "1ms")]).unwrap().warnings;
     for (variable, meant) in [
         ("STAMPEDE_RAFT_HEARTBEAT", "STAMPEDE_RAFT__HEARTBEAT"),
         ("STAMPEDE_HEARTBEAT", "STAMPEDE_RAFT__HEARTBEAT"),
         ("STAMPEDE_NODE_DATADIR", "STAMPEDE_NODE__DATA_DIR"),
         ("STAMPEDE_LOG_LEVEL", "STAMPEDE_LOG__LEVEL"),
     ] {
-        assert_eq!(nearest(variable), format!("unknown variable {variable}; the closest match is {meant}"));
+        assert_eq!(warnings(variable), [format!("ignoring unknown variable {variable}; the closest match is {meant}")]);
     }
-    for known in
-        [crate::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"]
-    {
-        assert_eq!(nearest(known), "", "{known}");
+    assert_eq!(warnings("STAMPEDE_VERSION").len(), 1);
+    let of_kubernetes = ["STAMPEDE_SERVICE_HOST", "STAMPEDE_PORT", "STAMPEDE_PORT_7700_TCP_ADDR"];
+    for known in [crate::planted::VARIABLE, "STAMPEDE_ADMIN", "STAMPEDE_IMAGE"].into_iter().chain(of_kubernetes) {
+        assert_eq!(warnings(known), [] as [String; 0], "{known}");
     }
-    assert!(error.problems[0].starts_with("unknown key raft.heartbeats in environment STAMPEDE_RAFT__HEARTBEATS"), "{error}");
+    for mistyped in ["STAMPEDE_RAFT__HEARTBEATS", "STAMPEDE_RAFFT__HEARTBEAT"] {
+        let error = with_variables(&[(mistyped, "1ms")]).unwrap_err();
+        assert!(error.problems[0].starts_with("unknown key raf") && error.problems[0].contains(mistyped), "{error}");
+    }
+}
+
+#[test]
+fn empty_variable_is_unset_unless_empty_is_a_value_of_its_key() {
+    let names = ["LOG__LEVEL", "NODE__ID", "NODE__DATA_DIR", "CLUSTER__MEMBERS", "VERSION", "GATEWAYS__XENDIT_TOKENS_FILE"];
+    let names = names.map(|name| format!("STAMPEDE_{name}"));
+    for empty in ["", " \r", "\"\""] {
+        let loaded = with_variables(&names.each_ref().map(|name| (name.as_str(), empty))).unwrap();
+        assert_eq!((loaded.config.log.level, loaded.config.node.id), (LogLevel::Warn, 1));
+        assert_eq!((loaded.config.gateways.xendit_tokens_file, loaded.warnings), (None, Vec::new()));
+    }
+}
+
+#[test]
+fn typed_value_means_the_same_in_a_file_a_flag_and_a_variable() {
+    let table = [
+        ("node.disk_floor", "1GB", "\"1GB\""),
+        ("node.disk_floor", " 1.5 gib ", "\"1536MiB\""),
+        ("node.shutdown_timeout", "1.5 S", "\"1s 500ms\""),
+        ("log.level", "DEBUG\r", "\"debug\""),
+        ("log.level", "Warning", "\"warn\""),
+        ("log.format", "'Text'", "\"text\""),
+        ("security.insecure", "True", "true"),
+        ("security.insecure", "yes", "true"),
+        ("raft.snapshot_after_entries", "250_000", "250000"),
+        ("listen.admin", "LocalHost:7000", "\"127.0.0.1:7000\""),
+        ("advertise.peer", " http://a:1/", "\"a:1\""),
+        (
+            "cluster.members",
+            "[{id=1, client=' a:1', peer='http://a:2 '}]",
+            "[\n    { id = 1, client = \"a:1\", peer = \"a:2\" },\n]",
+        ),
+    ];
+    for (key, typed, expected) in table {
+        let files = Files::new();
+        let saved = files.file("saved.toml", &format!("\u{feff}# Saved on Windows\r\n{key} = {typed:?}\r\n"));
+        let from_file = load(&Sources { files: vec![files.file("least.toml", MINIMAL), saved], ..Sources::default() });
+        let from_flag = with_flags(&[&format!("{} = {typed}", key.to_uppercase())]);
+        let from_variable = with_variables(&[(&format!("STAMPEDE_{}", key.replace('.', "__").to_uppercase()), typed)]);
+        for loaded in [from_file, from_flag, from_variable] {
+            assert_eq!(loaded.unwrap().values.get(key).print(), expected, "{key} = {typed:?}");
+        }
+    }
+}
+
+#[test]
+fn peer_port_mismatch_is_a_mistake_only_where_nothing_can_explain_it() {
+    let found = |peer: &str, more: &[&str]| {
+        let members = format!("cluster.members=[{{id=1,client='a:7700',peer={peer}}},{{id=2,client='b:1',peer='b:2'}}]");
+        let loaded = with_flags(&[&[members.as_str()], more].concat()).unwrap();
+        (loaded.warnings.iter().filter(|warning| warning.contains("use the same port")).count(), loaded.mistakes.len())
+    };
+    assert_eq!(found("'127.0.0.1:7701'", &[]), (0, 0));
+    assert_eq!(found("'127.0.0.1:7711'", &[]), (1, 1));
+    assert_eq!(found("'localhost:7711'", &[]), (1, 1));
+    assert_eq!(found("'127.0.0.1:7711'", &["advertise.peer=127.0.0.1:7711"]), (0, 0), "confirmed");
+    assert_eq!(found("'127.0.0.1:7711',dial='127.0.0.1:7701'", &[]), (1, 0), "a tunnel");
+    assert_eq!(found("'gateway.example:7711'", &[]), (1, 0), "NAT");
+    assert_eq!(found("'127.0.0.1:7711'", &["listen.peer=0.0.0.0:7701", "security.insecure=true"]), (1, 0), "a container");
 }
 
 #[test]
@@ -115,8 +175,8 @@ fn invalid_value_error_names_key_and_limit() {
     let table = [
         ("node.id=4294967296", "node.id in flag --set: must be a number, 0 to 4294967295, but is 4294967296"),
         ("node.id=x", "node.id in flag --set: expected a number, 0 to 4294967295, found \"x\""),
-        ("raft.heartbeat=30", "raft.heartbeat in flag --set: expected a duration, 1ms to 10s, found \"30\""),
-        ("raft.heartbeat=0ms", "raft.heartbeat in flag --set: must be a duration, 1ms to 10s, but is \"0s\""),
+        ("raft.heartbeat=30", "raft.heartbeat in flag --set: expected a duration with a unit, 1ms to 10s, found \"30\""),
+        ("raft.heartbeat=0ms", "raft.heartbeat in flag --set: must be a duration with a unit, 1ms to 10s, but is \"0s\""),
         ("raft.heartbeat=60ms", "raft.election_timeout_min must be at least 2 times raft.heartbeat (120ms), but is 100ms"),
         (
             "raft.election_timeout_max=100ms",
@@ -126,9 +186,14 @@ fn invalid_value_error_names_key_and_limit() {
             "raft.snapshot_after_entries=1",
             "raft.snapshot_after_entries in flag --set: must be a number, 100 to 1000000000, but is 1",
         ),
-        ("node.disk_floor=1024", "node.disk_floor in flag --set: expected a size, 0B to 1TiB, found \"1024\""),
-        ("node.disk_floor=1GB", "node.disk_floor in flag --set: expected a size, 0B to 1TiB, found \"1GB\""),
-        ("node.disk_floor=2TiB", "node.disk_floor in flag --set: must be a size, 0B to 1TiB, but is \"2TiB\""),
+        (
+            "node.disk_floor=1024",
+            "node.disk_floor in flag --set: expected a size with a unit (such as 500MB or 1.5GiB), 0B to 1TiB, found \"1024\"",
+        ),
+        (
+            "node.disk_floor=2TiB",
+            "node.disk_floor in flag --set: must be a size with a unit (such as 500MB or 1.5GiB), 0B to 1TiB, but is \"2TiB\"",
+        ),
         ("log.level=loud", "log.level in flag --set: must be one of error, warn, info, debug, trace, but is \"loud\""),
         ("log.level", "--set log.level: expected section.field=value"),
         ("node.id=2", "cluster.members does not list this node: node.id is 2"),
@@ -141,7 +206,7 @@ fn invalid_value_error_names_key_and_limit() {
         ("listen.peer=127.0.0.1:7700", "listen.peer and listen.client are the same address, 127.0.0.1:7700"),
         ("listen.peer=127.0.0.1:0", "listen.peer must use the port given in cluster.members, but uses port 0"),
         ("listen.peer=localhost", "listen.peer in flag --set: expected an address, ip:port, found \"localhost\""),
-        ("security.insecure=yes", "security.insecure in flag --set: expected true or false, found \"yes\""),
+        ("security.insecure=maybe", "security.insecure in flag --set: expected true or false, found \"maybe\""),
         ("node.data_dir=", "node.data_dir in flag --set: expected a path, found an empty string"),
     ];
     for (flag, expected) in table {
@@ -152,10 +217,10 @@ fn invalid_value_error_names_key_and_limit() {
 
 #[test]
 fn wrong_toml_type_error_names_key() {
-    let problems = problems_of("[raft]\nheartbeat = 30\n[security]\ninsecure = \"true\"\n[log]\nlevel = 3");
+    let problems = problems_of("[raft]\nheartbeat = 30\n[security]\ninsecure = 2\n[log]\nlevel = 3");
     assert_eq!(problems.len(), 3, "{problems:?}");
     let heartbeat = problems.iter().find(|problem| problem.starts_with("raft.heartbeat in ")).unwrap();
-    assert!(heartbeat.ends_with("expected a duration, 1ms to 10s in quotes, found the number 30"), "{heartbeat}");
+    assert!(heartbeat.ends_with("expected a duration with a unit, 1ms to 10s in quotes, found the number 30"), "{heartbeat}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use super::input;
 use super::size::Size;
 
 /// The values that a key accepts. Bounds are inclusive. A kind without a default is required.
@@ -110,30 +111,35 @@ impl Kind {
                 Ok(Value::OptionalPath((!text.is_empty()).then(|| directory.join(text))))
             }
             (Self::Members, toml::Value::Array(_)) => read_members(value),
+            (_, toml::Value::String(text)) => self.read_text(text),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
                 Err(format!("expected {}, found {}", self.describe(), describe_toml(other)))
             }
-            (_, toml::Value::String(text)) => self.read_text(text),
             (_, other) => Err(format!("expected {} in quotes, found {}", self.describe(), describe_toml(other))),
         }
     }
 
     /// Parses a value from an environment variable or a flag.
-    pub(super) fn read_text(&self, text: &str) -> Result<Value, String> {
+    pub(super) fn read_text(&self, typed: &str) -> Result<Value, String> {
+        let text = input::unquote(typed);
         let unreadable = || format!("expected {}, found {text:?}", self.describe());
+        // A file's name may really have a space or a quote at its end.
+        let path = || if text != typed && Path::new(typed).exists() { typed } else { text };
         let value = match self {
-            Self::Integer { .. } => Value::Integer(text.parse().map_err(|_| unreadable())?),
-            Self::Duration { .. } => Value::Duration(humantime::parse_duration(text).map_err(|_| unreadable())?),
+            Self::Integer { .. } => Value::Integer(text.replace('_', "").parse().map_err(|_| unreadable())?),
+            Self::Duration { .. } => Value::Duration(input::duration(text).map_err(|_| unreadable())?),
             Self::Size { .. } => Value::Size(text.parse().map_err(|()| unreadable())?),
-            Self::Flag { .. } => Value::Flag(text.parse().map_err(|_| unreadable())?),
-            Self::Listen { .. } => Value::Listen(text.parse().map_err(|_| unreadable())?),
-            Self::Path => Value::Path(PathBuf::from(checked_path(text)?)),
-            Self::OptionalPath => Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(text))),
-            Self::Name { .. } | Self::Choice { .. } => Value::Text(text.to_owned()),
-            Self::OptionalAddress => match text {
-                "" => Value::Text(String::new()),
-                text => check_host_port(text).map(|()| Value::Text(text.to_owned()))?,
-            },
+            Self::Flag { .. } => Value::Flag(input::boolean(text).ok_or_else(unreadable)?),
+            Self::Listen { .. } => {
+                let address = input::address(text).to_ascii_lowercase().replace("localhost:", "127.0.0.1:");
+                Value::Listen(address.parse().map_err(|_| unreadable())?)
+            }
+            Self::Path => Value::Path(PathBuf::from(checked_path(path())?)),
+            Self::OptionalPath => Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(path()))),
+            Self::Name { .. } => Value::Text(text.to_owned()),
+            Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
+            Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
+            Self::OptionalAddress => Value::Text(host_port(text)?),
             Self::Members => {
                 let table = format!("members = {text}").parse::<toml::Table>().map_err(|_| unreadable())?;
                 read_members(table.get("members").ok_or_else(unreadable)?)?
@@ -178,9 +184,9 @@ impl Kind {
         match self {
             Self::Integer { min, max, .. } => format!("a number, {min} to {max}"),
             Self::Duration { min, max, .. } => {
-                format!("a duration, {} to {}", humantime::format_duration(*min), humantime::format_duration(*max))
+                format!("a duration with a unit, {} to {}", humantime::format_duration(*min), humantime::format_duration(*max))
             }
-            Self::Size { max, .. } => format!("a size, 0B to {max}"),
+            Self::Size { max, .. } => format!("a size with a unit (such as 500MB or 1.5GiB), 0B to {max}"),
             Self::Name { chars_max, .. } => format!("1 to {chars_max} of a-z 0-9 -"),
             Self::Flag { .. } => "true or false".to_owned(),
             Self::Listen { .. } => "an address, ip:port".to_owned(),
@@ -227,21 +233,22 @@ fn checked_path(text: &str) -> Result<&str, String> {
 }
 
 fn read_members(value: &toml::Value) -> Result<Value, String> {
-    let members = Vec::<MemberAddresses>::deserialize(value.clone()).map_err(|error| error.message().to_owned())?;
-    for member in &members {
-        let optional = [&member.admin, &member.dial].into_iter().flatten();
-        for address in [&member.client, &member.peer].into_iter().chain(optional) {
-            check_host_port(address).map_err(|problem| format!("member {}: {problem}", member.id))?;
+    let mut members = Vec::<MemberAddresses>::deserialize(value.clone()).map_err(|error| error.message().to_owned())?;
+    for MemberAddresses { id, client, peer, admin, dial } in &mut members {
+        for address in [client, peer].into_iter().chain(admin).chain(dial) {
+            *address = host_port(address).map_err(|problem| format!("member {id}: {problem}"))?;
         }
     }
     Ok(Value::Members(members))
 }
 
 /// `host:port`; the host may be a name, which is looked up at each connection.
-fn check_host_port(address: &str) -> Result<(), String> {
+fn host_port(text: &str) -> Result<String, String> {
+    let address = input::address(text);
+    let is_host = |host: &str| !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
     let is_good =
-        address.rsplit_once(':').is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|p| p != 0));
-    if is_good { Ok(()) } else { Err(format!("expected host:port, found {address:?}")) }
+        address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|p| p != 0));
+    if is_good { Ok(address.to_owned()) } else { Err(format!("expected host:port, found {text:?}")) }
 }
 
 fn describe_toml(value: &toml::Value) -> String {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use crate::operations::config::Config;
+use crate::operations::config::{Config, input};
 
 const SECRET: &str = "<secret>";
 const IP_ADDRESS: &str = "<ip>";
@@ -73,9 +73,9 @@ impl Redactor {
 /// Returns each line and all lines joined, because a key may be split over several lines.
 fn secrets_in(file: &Path) -> Vec<String> {
     // A file that is unreadable now was read at startup, and its contents appear nowhere else.
-    let text = std::fs::read_to_string(file).unwrap_or_default();
-    let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
-    let joined = lines.concat();
+    let text = input::read_file(file).unwrap_or_default();
+    let lines: Vec<&str> = input::content_lines(&text).collect();
+    let joined: String = lines.iter().flat_map(|line| line.split_whitespace()).collect();
     lines.into_iter().map(ToOwned::to_owned).chain([joined.clone(), joined.to_lowercase(), joined.to_uppercase()]).collect()
 }
 

@@ -13,7 +13,7 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 
 use crate::limits;
-use crate::operations::config::LogLevel;
+use crate::operations::config::{LogLevel, input};
 
 /// The target of this program's own lines.
 const OWN_TARGET: &str = "stampede";
@@ -69,8 +69,8 @@ impl FromStr for LogFilter {
             return Err(format!("has {} characters, but at most {} are allowed", text.len(), limits::LOG_FILTER_CHARS_MAX));
         }
         let mut filter = Self::of_level(LogLevel::Info);
-        for part in text.split(',').map(str::trim) {
-            match part.split_once('=') {
+        for part in input::unquote(text).to_ascii_lowercase().split(',').map(str::trim) {
+            match part.split_once('=').map(|(target, name)| (target.trim(), name.trim())) {
                 None => filter.ours = level(part)?,
                 Some((OWN_TARGET, name)) => filter.ours = level(name)?,
                 Some((target, name)) => drop(filter.others.insert(checked_target(target)?, level(name)?)),
@@ -88,6 +88,7 @@ impl fmt::Display for LogFilter {
 }
 
 fn level(text: &str) -> Result<LevelFilter, String> {
+    let text = if text == "warning" { "warn" } else { text };
     let known = LEVELS.into_iter().find(|(name, _)| *name == text).map(|(_, level)| level);
     known.ok_or_else(|| format!("{text:?} is not a log level: expected one of {}", LEVELS.map(|(name, _)| name).join(", ")))
 }
@@ -139,6 +140,7 @@ mod tests {
             assert_eq!(text.parse::<LogFilter>().unwrap().to_string(), text);
         }
         assert_eq!("openraft=debug, stampede=error".parse::<LogFilter>().unwrap().to_string(), "error,openraft=debug");
+        assert_eq!(" WARNING, OpenRaft = Debug".parse::<LogFilter>().unwrap().to_string(), "warn,openraft=debug");
     }
 
     #[test]

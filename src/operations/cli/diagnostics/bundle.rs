@@ -24,6 +24,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output;
+use crate::operations::config::input;
 use crate::proto::admin::CollectDebugFilesRequest;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 
@@ -210,7 +211,7 @@ fn cannot_write(path: &Path, error: &io::Error) -> Failure {
 }
 
 fn parse_metrics_interval(text: &str) -> Result<Duration, String> {
-    let given = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let given = input::duration(text)?;
     if given <= DEBUG_METRICS_INTERVAL_MAX {
         return Ok(given);
     }

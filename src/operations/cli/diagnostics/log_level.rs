@@ -11,6 +11,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
+use crate::operations::config::input;
 use crate::operations::telemetry::LogFilter;
 use crate::proto::admin::support_service_client::SupportServiceClient as Client;
 use crate::proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
@@ -96,7 +97,7 @@ fn describe(address: &str, level: &LogLevel) -> Record {
 }
 
 fn parse_for(text: &str) -> Result<Duration, String> {
-    let given = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let given = input::duration(text)?;
     if (Duration::from_secs(1)..=LOG_FILTER_DURATION_MAX).contains(&given) {
         return Ok(given);
     }

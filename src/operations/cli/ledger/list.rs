@@ -15,6 +15,7 @@ use crate::operations::cli::connection::{Attempt, Call, Servers};
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output::Record;
 use crate::operations::cli::pages::{self, Page, Printed, page_size};
+use crate::operations::config::input;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
 use crate::proto::v1::{Order, OrderState, ReadMark};
@@ -22,7 +23,7 @@ use crate::proto::v1::{Order, OrderState, ReadMark};
 #[derive(Debug, Args)]
 pub(crate) struct OrdersArgs {
     /// Only orders in this state; may be repeated
-    #[arg(long)]
+    #[arg(long, ignore_case = true)]
     state: Vec<OrderStateArg>,
     /// Only orders of this account
     #[arg(long)]
@@ -34,7 +35,7 @@ pub(crate) struct OrdersArgs {
 #[derive(Debug, Args)]
 pub(crate) struct PaymentsArgs {
     /// Only payments in this state; may be repeated
-    #[arg(long)]
+    #[arg(long, ignore_case = true)]
     state: Vec<PaymentStateArg>,
     /// Only payments through this gateway
     #[arg(long)]
@@ -87,6 +88,7 @@ const PLAUSIBLE_UNIX_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
 /// Parses a time into Unix milliseconds. The result is positive, because the API treats 0 as
 /// unbounded.
 fn parse_time(text: &str) -> Result<i64, String> {
+    let text = &input::trim(text).to_ascii_uppercase();
     let ms = match text.parse::<i64>() {
         Ok(ms) if PLAUSIBLE_UNIX_MS.contains(&ms) => ms,
         Ok(_) => return Err("must be a date such as 2024-09-02, or Unix milliseconds of 13 digits".to_owned()),

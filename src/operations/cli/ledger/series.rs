@@ -10,6 +10,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output;
+use crate::operations::config::input;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListSeriesRequest, OpenSeriesRequest};
 
@@ -35,7 +36,7 @@ pub(crate) struct OpenArgs {
     #[arg(long, value_name = "RUPIAH", default_value_t = 10_000)]
     face_value: i64,
     /// Time that an order has to be paid before it expires
-    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = input::duration)]
     payment_window: Duration,
 }
 

@@ -11,6 +11,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output;
+use crate::operations::config::input;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{GetPolicyRequest, Policy, SetPolicyRequest};
 
@@ -31,7 +32,7 @@ pub(crate) struct SetArgs {
     #[arg(long, value_name = "PERCENT")]
     void_refund_percent: Option<u32>,
     /// Time after issue during which an order can be voided, such as 3days
-    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", value_parser = input::duration)]
     void_window: Option<Duration>,
     /// Policy version to create; defaults to the next one. To retry safely, pass the same version
     /// and terms

@@ -12,6 +12,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
+use crate::operations::config::input;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{SerialStatus, StampDocumentRequest, VerifySerialRequest, VerifySerialResponse};
 
@@ -61,7 +62,8 @@ type Sha256Digest = [u8; 32];
 
 fn parse_sha256(text: &str) -> Result<Sha256Digest, String> {
     let mut digest = Sha256Digest::default();
-    hex::decode_to_slice(text, &mut digest).map_err(|error| format!("must have 64 hexadecimal digits: {error}"))?;
+    hex::decode_to_slice(input::trim(text), &mut digest)
+        .map_err(|error| format!("must have 64 hexadecimal digits: {error}"))?;
     Ok(digest)
 }
 

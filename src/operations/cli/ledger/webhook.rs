@@ -22,8 +22,10 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, WEBHOOK_BODY_BYTES_MAX};
 use crate::operations::cli::Global;
+use crate::operations::cli::addresses::WEBHOOK;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
+use crate::operations::config::input;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
@@ -36,7 +38,7 @@ pub(crate) enum WebhookCommand {
         /// `{"gateway":"midtrans","headers":{},"body":"<original body>"}`
         file: PathBuf,
         /// Webhook addresses of the nodes, as comma-separated host:port; tried in order
-        #[arg(long, env = "STAMPEDE_WEBHOOK", default_value = "127.0.0.1:7702", value_delimiter = ',')]
+        #[arg(long, env = WEBHOOK.variable, default_value = WEBHOOK.default, value_delimiter = ',')]
         webhook: Vec<String>,
     },
 }
@@ -83,6 +85,7 @@ impl Notification {
 
 pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
+    let webhook = WEBHOOK.resolve(&webhook)?;
     let unreadable = |error: std::io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
@@ -116,10 +119,11 @@ async fn replay(
         let text = text.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot read line {line}: {error}"), "specify a readable file")
         })?;
-        if text.trim().is_empty() {
+        let text = input::trim(&text);
+        if text.is_empty() {
             continue;
         }
-        let kept = serde_json::from_str(&text).map_err(|error| error.to_string());
+        let kept = serde_json::from_str(text).map_err(|error| error.to_string());
         let notice = kept.and_then(Notification::new).map_err(|why| {
             let message = format!("line {line} is not a valid notification: {why}");
             Failure::new(Code::Usage, message, "fix the line and run the command again: resending earlier lines has no effect")

@@ -16,6 +16,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Attempt, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
+use crate::operations::config::input;
 use crate::proto::admin::member_service_client::MemberServiceClient;
 use crate::proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, MemberPlan, PromoteMemberRequest,
@@ -47,7 +48,7 @@ pub(crate) enum MemberCommand {
 #[derive(Debug, Args)]
 pub(crate) struct AddArgs {
     /// How long the token is valid
-    #[arg(long, default_value = "1h", value_parser = humantime::parse_duration)]
+    #[arg(long, default_value = "1h", value_parser = input::duration)]
     valid_for: Duration,
 }
 

@@ -16,6 +16,7 @@ use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output;
+use crate::operations::config::input;
 use crate::proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
 
 #[derive(Debug, Args)]
@@ -27,7 +28,7 @@ pub(in crate::operations::cli) struct ReplaceArgs {
     #[arg(long, value_name = "ID|HOST:PORT")]
     with: NodeOrAddress,
     /// How long to wait for the new node to join and catch up
-    #[arg(long, default_value = "1h", value_parser = humantime::parse_duration)]
+    #[arg(long, default_value = "1h", value_parser = input::duration)]
     wait: Duration,
     #[command(flatten)]
     confirmation: Confirmation,

@@ -1,0 +1,52 @@
+//! Address lists of the command line: `--server`, `--admin` and `--webhook`.
+
+use super::exit::{Code, Failure};
+use crate::operations::config::input;
+
+/// A flag that takes addresses, with its variable and its default.
+pub(super) struct AddressFlag {
+    name: &'static str,
+    pub(super) variable: &'static str,
+    pub(super) default: &'static str,
+}
+
+pub(super) const SERVER: AddressFlag = AddressFlag { name: "--server", variable: "STAMPEDE_SERVER", default: "127.0.0.1:7700" };
+pub(super) const ADMIN: AddressFlag = AddressFlag { name: "--admin", variable: "STAMPEDE_ADMIN", default: "127.0.0.1:7703" };
+pub(super) const WEBHOOK: AddressFlag =
+    AddressFlag { name: "--webhook", variable: "STAMPEDE_WEBHOOK", default: "127.0.0.1:7702" };
+
+impl AddressFlag {
+    /// Returns the addresses in the values that clap took from the flag or the variable.
+    pub(super) fn resolve(&self, values: &[String]) -> Result<Vec<String>, Failure> {
+        self.resolve_with(values, std::env::var(self.variable).ok().as_deref())
+    }
+
+    fn resolve_with(&self, values: &[String], variable: Option<&str>) -> Result<Vec<String>, Failure> {
+        let given = values.join(",");
+        match input::addresses(&given) {
+            addresses if !addresses.is_empty() => Ok(addresses),
+            _ if variable == Some(given.as_str()) => Ok(vec![self.default.to_owned()]),
+            // An empty flag is a script's mistake, and the default may be another cluster.
+            _ => Err(Failure::new(
+                Code::Usage,
+                format!("{} lists no address", self.name),
+                format!("pass {} host:port,host:port", self.name),
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_variable_is_unset_but_empty_flag_is_an_error() {
+        let empty = [String::new()];
+        assert_eq!(ADMIN.resolve_with(&empty, Some("")).unwrap(), [ADMIN.default]);
+        for variable in [None, Some("a:1")] {
+            assert_eq!(ADMIN.resolve_with(&empty, variable).unwrap_err().code, Code::Usage);
+        }
+        assert_eq!(ADMIN.resolve_with(&["a:1".into(), " b:2".into(), String::new()], None).unwrap(), ["a:1", "b:2"]);
+    }
+}
