@@ -80,6 +80,11 @@ pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 pub const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
 /// Bytes kept of one log line. The node's own lines have a few hundred.
 pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
+/// Bytes of log lines that wait for standard error to be read, beyond which the oldest are dropped:
+/// thousands of lines, which covers the restart of a log collector.
+pub const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
+/// How long an exit waits for the last log lines to be written.
+pub const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Characters in a log filter: enough for a level and a dozen library targets.
 pub const LOG_FILTER_CHARS_MAX: usize = 256;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write

@@ -300,6 +300,16 @@ impl Cluster {
         self.start_in(node, &[]);
     }
 
+    /// Starts a changed [`Self::command`].
+    pub(crate) fn start_as(&mut self, node: u64, mut command: Command) {
+        self.processes[index(node)] = Some(command.spawn().unwrap());
+    }
+
+    /// Returns the path of a file in the cluster's folder.
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
     /// With these in its environment.
     pub(crate) fn start_in(&mut self, node: u64, environment: &[(&str, &OsStr)]) {
         let child = self.command(node).envs(environment.iter().copied()).spawn().unwrap();

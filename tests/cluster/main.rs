@@ -11,6 +11,7 @@ mod containers;
 mod failures;
 mod lifecycle;
 mod membership;
+mod operating;
 mod rejoin;
 mod september_2024;
 mod start;

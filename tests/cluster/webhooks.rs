@@ -113,6 +113,7 @@ fn payment_recorded_by_runbook_matches_later_notification() {
     };
     assert_eq!(tell("a-word-of-next-year"), "unknown");
 
+    until("it is logged", || cluster.log(1).contains("\"event\":\"webhook_notice\""));
     let log = cluster.log(1);
     let noted = log.lines().find(|line| line.contains("\"event\":\"webhook_notice\"")).unwrap();
     let noted: Value = serde_json::from_str(noted).unwrap();

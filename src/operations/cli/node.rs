@@ -7,7 +7,7 @@ use tokio::runtime::Runtime;
 use super::exit::{Code, Failure};
 use super::{ConfigArgs, configuration};
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
-use crate::operations::config::input;
+use crate::operations::config::{LoadedConfig, input};
 use crate::operations::node::stop::StopRequests;
 use crate::operations::{node, telemetry};
 
@@ -24,8 +24,18 @@ pub(super) struct NodeArgs {
 }
 
 pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
-    let loaded = configuration::load(&args.config)?;
+    let ended = configuration::load(&args.config).and_then(|loaded| run_node(args, &loaded));
+    if let Err(failure) = &ended {
+        telemetry::write(format!("{failure}\n").as_bytes());
+    }
+    telemetry::flush();
+    // The caller would print the failure directly, which blocks if standard error is not read.
+    ended.map_err(|failure| std::process::exit(failure.code.number().into()))
+}
+
+fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let log = telemetry::start(&loaded.config.log);
+    telemetry::queue_panics();
     let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits");
     // Consensus, peer and admin traffic get their own runtime. A surge of clients fills every queue
     // of the client runtime, and heartbeats delayed there would make the leader step down. Half the
@@ -38,7 +48,7 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let ended = consensus.block_on(async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
         let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
-        node::run(&loaded, &log, join, requests, clients.handle()).await
+        node::run(loaded, &log, join, requests, clients.handle()).await
     });
     if let Err(Failure { code, message, next }) = &ended {
         tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");

@@ -192,7 +192,7 @@ sections! {
 
     /// Payment gateways that send webhook notifications to this node. Each file has one secret per
     /// line, or two during a rotation; lines that begin with # are comments. The files are read
-    /// only at startup. A gateway without a file is disabled.
+    /// at startup and on SIGHUP. A gateway without a file is disabled.
     gateways: Gateways {
         /// File with the server keys of the Midtrans merchant.
         /// If wrong: genuine notifications are rejected as forged, and buyers who have paid get no

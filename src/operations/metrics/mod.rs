@@ -160,6 +160,11 @@ impl<O: Observed> Collector for Scrape<O> {
             &self.metrics.scrape_us,
             US_PER_SECOND,
         )?;
+        page.counter(
+            "stampede_log_lines_dropped",
+            "Log lines lost because standard error was not read or could not be written",
+            super::telemetry::dropped_lines(),
+        )?;
         self.metrics.runtimes.encode(&mut page)?;
         process::encode(&mut page, self.metrics.started_at_ms)
     }

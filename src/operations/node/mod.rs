@@ -14,6 +14,7 @@
 pub mod fatal;
 mod join;
 mod ports;
+mod reload;
 pub mod stop;
 mod supervisor;
 
@@ -78,7 +79,7 @@ pub async fn run(
     clients: &Handle,
 ) -> Result<(), Failure> {
     let config = &loaded.config;
-    let secrets = Secrets { serial_key: read_key(config)?, gateways: read_gateway_secrets(config)? };
+    let secrets = Secrets { gateways: reload::watch_gateway_secrets(config)?, serial_key: read_key(config)? };
     tracing::info!(event = "node_starting", node = config.node.id, version = env!("CARGO_PKG_VERSION"), "starting");
     let features = super::build::features().join(",");
     for warning in &loaded.warnings {
@@ -143,7 +144,7 @@ pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
 /// Secrets read from files.
 struct Secrets {
     serial_key: KeyFile,
-    gateways: gateways::Secrets,
+    gateways: gateways::SharedSecrets,
 }
 
 /// # Errors

@@ -13,7 +13,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use super::{RunningNode, Secrets};
 use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
-use crate::operations::config::{Config, LoadedConfig, Size};
+use crate::operations::config::{LoadedConfig, Size};
 use crate::operations::disk_floor::DiskFloor;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::health::Lifecycle;
@@ -25,8 +25,8 @@ use crate::operations::support::NodeInternals;
 use crate::operations::telemetry::LogControl;
 use crate::storage::StorageError;
 use crate::transport::admin::Admin;
-use crate::transport::gateways::http::serve_webhooks;
-use crate::transport::gateways::{self, Gateways, WebhookMetrics};
+use crate::transport::gateways::WebhookMetrics;
+use crate::transport::gateways::http::serve_with_shared_secrets;
 use crate::transport::{CallMetrics, ClusterNode, Handler, Signals, serve_admin, serve_client, serve_peers};
 
 /// Name of a port, and how its task ended.
@@ -89,10 +89,11 @@ impl Ports {
         let metrics_listener = bind("metrics", listen.metrics).await?;
         let served = serve_client(client, edge.clone(), calls.clone(), signals(&close_outer));
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
-        if !secrets.gateways.is_empty() {
+        if !secrets.gateways.load().is_empty() {
             let listener = bind("webhook", listen.webhook).await?;
+            let status = Some(config.gateways.midtrans_status_address.clone()).filter(|address| !address.is_empty());
             let served =
-                serve_webhooks(listener, edge.clone(), gateways_of(config, secrets.gateways), notices, close_outer.subscribe());
+                serve_with_shared_secrets(listener, edge.clone(), secrets.gateways, status, notices, close_outer.subscribe());
             let served = async {
                 served.await;
                 ("webhook", Ok(()))
@@ -149,11 +150,6 @@ fn node_internals(
 ) -> Arc<NodeInternals> {
     let (node, log_store, data) = (running.node.clone(), running.log.clone(), running.data.clone());
     Arc::new(NodeInternals { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
-}
-
-fn gateways_of(config: &Config, secrets: gateways::Secrets) -> Gateways {
-    let address = &config.gateways.midtrans_status_address;
-    Gateways { secrets, midtrans_status: (!address.is_empty()).then(|| address.clone()) }
 }
 
 async fn drain(tasks: &mut JoinSet<Ended>, deadline: Instant) -> bool {

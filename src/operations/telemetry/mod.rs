@@ -9,12 +9,16 @@
 //! `debug`, openraft alone would write hundreds of lines per entry. [`LogControl`] changes the
 //! filter at run time. [`RecentLines`] keeps the newest lines in memory for debug bundles, because
 //! the node does not know where its standard error goes.
+//!
+//! Logging never blocks: lines pass through a bounded queue to a thread that writes them.
 
 mod control;
 mod filter;
+mod queue;
 mod recent;
 
-use std::sync::Arc;
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
 
@@ -27,13 +31,21 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 pub use self::control::{LogControl, LogState};
 pub use self::filter::LogFilter;
+use self::queue::LineQueue;
 pub use self::recent::RecentLines;
 use super::config::{Log, LogFormat};
 use crate::clock;
+use crate::limits::LOG_FLUSH_TIMEOUT;
+
+/// A process has one standard error, so it has one queue.
+static QUEUE: LineQueue = LineQueue::new();
+/// Whether the writer thread runs. If it cannot be started, lines are written directly.
+static HAS_WRITER: OnceLock<bool> = OnceLock::new();
 
 /// Installs the subscriber. Call it once, before anything is logged.
 #[must_use]
 pub fn start(config: &Log) -> LogControl {
+    HAS_WRITER.get_or_init(|| std::thread::Builder::new().name("log".to_owned()).spawn(write_queued_lines).is_ok());
     let configured = LogFilter::of_level(config.level);
     let (filter, handle) = reload::Layer::new(configured.targets());
     let recent = Arc::new(RecentLines::default());
@@ -45,6 +57,50 @@ pub fn start(config: &Log) -> LogControl {
         LogFormat::Text => registry.with(lines).try_init(),
     };
     LogControl::new(configured, recent, move |filter| handle.reload(filter.targets()).map_err(|error| error.to_string()))
+}
+
+fn write_queued_lines() {
+    loop {
+        let lines = QUEUE.write_next(&mut io::stderr());
+        if lines > 0 {
+            tracing::warn!(
+                event = "log_lines_dropped",
+                lines,
+                "standard error was not read fast enough: check the log collector"
+            );
+        }
+    }
+}
+
+/// Sends text to standard error, behind the lines logged so far.
+pub(super) fn write(text: &[u8]) {
+    if HAS_WRITER.get() == Some(&true) {
+        QUEUE.push(text);
+    } else {
+        // There is nowhere to report a failure.
+        let _ = io::Write::write_all(&mut io::stderr(), text);
+    }
+}
+
+/// Gives the queued lines a bounded time to be written. Call it before the process exits.
+pub(super) fn flush() {
+    QUEUE.flush(LOG_FLUSH_TIMEOUT);
+}
+
+/// Returns the number of lines that never reached standard error.
+pub(super) fn dropped_lines() -> u64 {
+    QUEUE.dropped()
+}
+
+/// Sends panic messages through the queue. The default hook would block on an unread log, and a
+/// thread that never finishes panicking hides the failure.
+pub(super) fn queue_panics() {
+    std::panic::set_hook(Box::new(|panic| {
+        let (thread, backtrace) = (std::thread::current(), Backtrace::capture());
+        let frames = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
+        write(format!("thread '{}' {panic}\n{frames}", thread.name().unwrap_or("unnamed")).as_bytes());
+        flush();
+    }));
 }
 
 /// Writes each line to standard error and to the in-memory buffer.
@@ -64,12 +120,12 @@ impl io::Write for LineWriter<'_> {
     /// The subscriber gives each line whole.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.0.keep(line);
-        io::stderr().write_all(line)?;
+        write(line);
         Ok(line.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        io::stderr().flush()
+        Ok(())
     }
 }
 

@@ -48,8 +48,8 @@ use super::midtrans::{Charge, ChargeStatus};
 use super::midtrans_status::StatusClient;
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, Gateways, Notification, NotificationIds, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secrets, Source,
-    WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, Gateways, Notification, NotificationIds, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets,
+    Source, WebhookMetrics, connections, midtrans, xendit,
 };
 use crate::consensus::Consistency;
 use crate::consensus::admission::PriorityClass;
@@ -64,7 +64,7 @@ use crate::transport::wire;
 
 struct WebhookServer<N> {
     handler: Handler<N>,
-    secrets: Secrets,
+    secrets: SharedSecrets,
     midtrans_status: Option<StatusClient>,
     foreign: ForeignIds,
     metrics: Arc<WebhookMetrics>,
@@ -78,9 +78,21 @@ pub async fn serve_webhooks<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
+    let secrets = SharedSecrets::new(Arc::new(gateways.secrets).into());
+    serve_with_shared_secrets(listener, handler, secrets, gateways.midtrans_status, metrics, stop).await;
+}
+
+/// Like [`serve_webhooks`], but authenticates each notification with the secrets of that moment.
+pub async fn serve_with_shared_secrets<N: LedgerNode>(
+    listener: TcpListener,
+    handler: Handler<N>,
+    secrets: SharedSecrets,
+    midtrans_status: Option<String>,
+    metrics: Arc<WebhookMetrics>,
+    stop: watch::Receiver<bool>,
+) {
     let foreign = ForeignIds::of(handler.key());
     let counted = Arc::clone(&metrics);
-    let Gateways { secrets, midtrans_status } = gateways;
     let midtrans_status = midtrans_status.map(StatusClient::new);
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
@@ -91,19 +103,21 @@ pub async fn serve_webhooks<N: LedgerNode>(
 }
 
 async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
-    if port.secrets.midtrans.is_empty() {
+    let secrets = port.secrets.load_full();
+    if secrets.midtrans.is_empty() {
         return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file");
     }
-    let read = |body: &Bytes| midtrans::read(body, &port.secrets.midtrans, &port.foreign);
+    let read = |body: &Bytes| midtrans::read(body, &secrets.midtrans, &port.foreign);
     port.handle(Source::Midtrans, body, read).await
 }
 
 async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, headers: HeaderMap, body: Body) -> Response {
-    if port.secrets.xendit.is_empty() {
+    let secrets = port.secrets.load_full();
+    if secrets.xendit.is_empty() {
         return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file");
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
-    let read = |body: &Bytes| xendit::read(token, body, &port.secrets.xendit, &port.foreign);
+    let read = |body: &Bytes| xendit::read(token, body, &secrets.xendit, &port.foreign);
     port.handle(Source::Xendit, body, read).await
 }
 
@@ -188,7 +202,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: Instant,
     ) -> Result<(), WebhookResponse> {
         let (Some(status), Some(charge)) = (&self.midtrans_status, charge) else { return Ok(()) };
-        let (outcome, why) = match status.query(charge, &self.secrets.midtrans, deadline).await {
+        let secrets = self.secrets.load_full();
+        let (outcome, why) = match status.query(charge, &secrets.midtrans, deadline).await {
             Ok(ChargeStatus::Paid) => return Ok(()),
             Ok(ChargeStatus::Reversed(words)) => return Err(reversed(&format!("notified as paid, but now {words}"))),
             Ok(ChargeStatus::NotPaid(words)) => (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}")),
@@ -305,7 +320,7 @@ mod tests {
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
     use crate::domain::serial_code::SerialKey;
     use crate::proto::v1;
-    use crate::transport::gateways::Secret;
+    use crate::transport::gateways::{Secret, Secrets};
     use crate::transport::ledger_node::ClusterNode;
 
     const LONG: Duration = Duration::from_secs(60);

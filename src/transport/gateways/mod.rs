@@ -20,6 +20,9 @@ mod response;
 pub mod xendit;
 
 use std::fmt;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
 
 use crate::counters::Counter;
 use crate::domain::{Command, OrderId, PaymentName};
@@ -132,6 +135,9 @@ impl Secrets {
         self.midtrans.is_empty() && self.xendit.is_empty()
     }
 }
+
+/// Secrets that can be replaced while the webhook port is open.
+pub type SharedSecrets = Arc<ArcSwap<Secrets>>;
 
 /// Gateway settings: which are accepted, and which are asked for confirmation.
 #[derive(Debug, Clone, Default)]
