@@ -37,6 +37,29 @@ pub const SERIAL_KEY_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval of the check that logs when peers become unreachable or return.
 pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+// Peer probes and timing
+
+/// Timeout of a probe. It is far beyond any profile, so that a long round trip is measured.
+pub const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Failed probes in a row before a problem is reported. A quick restart fails only one.
+pub const PEER_PROBE_FAILURES_MIN: u32 = 2;
+/// Pause before probing a peer again that declined, and logged that it did.
+pub const PEER_PROBE_DECLINED_PAUSE: Duration = Duration::from_secs(60);
+/// Minimum age of a connection to the wrong node before it is replaced, which limits DNS queries.
+pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
+/// Age at which a measured round trip or sync is forgotten: about fifteen probes.
+pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
+/// Samples needed for a median that one outlier cannot decide.
+pub const TIMING_SAMPLES_MIN: usize = 3;
+
+/// Scales the timeout of an exchange between peers to their distance, for which the heartbeat
+/// interval stands. The timeouts are sized for heartbeats of up to 100 ms, and grow with longer ones
+/// to four times their value, which `raft.profile = "region"` reaches.
+#[must_use]
+pub fn scaled_timeout(timeout: Duration, heartbeat: Duration) -> Duration {
+    timeout.mul_f64(heartbeat.div_duration_f64(Duration::from_millis(100)).clamp(1.0, 4.0))
+}
+
 // Disk space
 
 /// Default of `node.disk_floor`, the free space required to accept new orders. It covers a snapshot
@@ -85,6 +108,10 @@ pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
 pub const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
 /// How long an exit waits for the last log lines to be written.
 pub const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// Interval at which a refusal that a peer keeps causing is logged again.
+pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
+/// Different refusals that are logged in that interval: several for each member.
+pub const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
 /// Characters in a log filter: enough for a level and a dozen library targets.
 pub const LOG_FILTER_CHARS_MAX: usize = 256;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write

@@ -88,7 +88,8 @@ fn sample_config_is_valid_and_shows_origins() {
     let printed = stampede(&["config", "print", "--effective", "--show-origin", "--config", &shared, "--config", &node]);
     let printed = String::from_utf8(printed.stdout).unwrap();
     assert!(printed.contains(&format!("id = 1  # {node}")), "{printed}");
-    assert!(printed.contains(&format!("heartbeat = \"30ms\"  # {shared}")), "{printed}");
+    assert!(printed.contains(&format!("profile = \"local\"  # {shared}")), "{printed}");
+    assert!(printed.contains("heartbeat = \"30ms\"  # raft.profile local"), "{printed}");
     assert!(printed.contains("insecure = false  # default"), "{printed}");
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use stampede::operations::config::{Config, Sources, load, reference};
+use stampede::operations::config::{Config, Profile, Sources, load, reference};
 use stampede::operations::exit::Code;
 
 fn folder() -> PathBuf {
@@ -82,6 +82,7 @@ fn systemd_and_container_samples_are_valid_for_each_member() {
             let config = load(&Sources { files, flags, ..Sources::default() }).unwrap().config;
             assert_eq!((config.node.id, config.cluster.members.len() as u64), (id, members));
             assert_eq!(config.node.data_dir, PathBuf::from("/var/lib/stampede"));
+            assert_eq!(config.raft.timing(), Profile::Zone.timing());
         }
     }
 }

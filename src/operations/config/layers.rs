@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::profile::Profile;
 use super::schema::{KEYS, Key, SECTIONS};
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
@@ -62,6 +63,8 @@ pub enum Origin {
     File(PathBuf),
     Environment(String),
     Flag,
+    /// The timing of `raft.profile`.
+    Profile(Profile),
 }
 
 impl fmt::Display for Origin {
@@ -71,6 +74,7 @@ impl fmt::Display for Origin {
             Self::File(path) => path.display().fmt(f),
             Self::Environment(name) => write!(f, "environment {name}"),
             Self::Flag => f.write_str("flag --set"),
+            Self::Profile(profile) => write!(f, "raft.profile {}", profile.name()),
         }
     }
 }
@@ -93,6 +97,30 @@ impl Values {
     pub(super) fn files(&self) -> BTreeSet<PathBuf> {
         let of = |(_, origin): &(Value, Origin)| if let Origin::File(path) = origin { Some(path.clone()) } else { None };
         self.by_key.values().filter_map(of).collect()
+    }
+
+    /// Gives each timing key that no source has set its value in `raft.profile`. Returns a warning
+    /// for each key that is set to less, because one left over from before defeats the profile.
+    pub(super) fn apply_profile(&mut self) -> Vec<String> {
+        let Some((profile, _)) = self.by_key.get("raft.profile") else { return Vec::new() };
+        let profile = Profile::from_value(profile);
+        let timing = profile.timing();
+        let mut warnings = Vec::new();
+        for (key, wanted) in [
+            ("raft.heartbeat", timing.heartbeat),
+            ("raft.election_timeout_min", timing.election_timeout_min),
+            ("raft.election_timeout_max", timing.election_timeout_max),
+        ] {
+            let (value, origin) = self.by_key.entry(key).or_insert((Value::Duration(wanted), Origin::Profile(profile)));
+            if Duration::from_value(value) < wanted {
+                let (wanted, name) = (humantime::format_duration(wanted), profile.name());
+                warnings.push(format!(
+                    "{key} in {origin} is {}, which overrides the {wanted} of raft.profile {name}",
+                    value.print()
+                ));
+            }
+        }
+        warnings
     }
 
     pub(super) fn fill_defaults(&mut self) -> Result<(), ConfigError> {
@@ -250,6 +278,7 @@ from_value! {
     PathBuf: Value::Path(path) => path.clone();
     Option<PathBuf>: Value::OptionalPath(path) => path.clone();
     Vec<MemberAddresses>: Value::Members(members) => members.clone();
+    Profile: Value::Text(text) => Self::named(text);
     LogFormat: Value::Text(text) => if text == "text" { Self::Text } else { Self::Json };
     LogLevel: Value::Text(text) => match text.as_str() {
         "error" => Self::Error,

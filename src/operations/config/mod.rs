@@ -11,6 +11,7 @@ mod check;
 pub(crate) mod input;
 mod layers;
 mod print;
+mod profile;
 mod schema;
 mod size;
 mod value;
@@ -20,6 +21,7 @@ use std::path::PathBuf;
 
 pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
+pub use profile::{Profile, Timing};
 pub use schema::{Advertise, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials};
 pub use size::Size;
 pub use value::{LogFormat, LogLevel, MemberAddresses};
@@ -66,6 +68,7 @@ impl LoadedConfig {
 /// Each problem names the key, the limit, and the file, variable or flag at fault.
 pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     let (mut values, mut warnings) = layers::merge(sources)?;
+    warnings.extend(values.apply_profile());
     values.fill_defaults()?;
     let config = Config::from_values(&values);
     warnings.extend(check::check(&config)?);

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::layers::{FromValue, Values};
+use super::profile::{PROFILES, Profile};
 use super::size::Size;
 use super::value::{Kind, LOG_FORMATS, LOG_LEVELS, LogFormat, LogLevel, MemberAddresses};
 use crate::limits;
@@ -147,8 +148,14 @@ sections! {
         peer: String = Kind::OptionalAddress;
     }
 
-    /// Consensus. The default timings suit a single data centre. Use the same values on all nodes.
+    /// Consensus. Use the same values on all nodes.
     raft: Raft {
+        /// Distance between the nodes: `local` for one machine or rack (round trips up to 15 ms),
+        /// `zone` for several machines or zones (50 ms), `region` for distant data centres (200 ms).
+        /// It sets the next three keys, unless they are set themselves; their defaults are `local`.
+        /// If wrong: if too short, leaders keep changing or none is elected, and `stampede status`
+        /// names the profile that fits. If too long, writes pause for longer when a leader dies.
+        profile: Profile = Kind::Choice { default: "local", among: PROFILES };
         /// Interval between the heartbeats of an idle leader.
         /// If wrong: a heartbeat times out after three quarters of this interval. If the round trip
         /// takes longer, leaders step down.

@@ -274,3 +274,23 @@ fn midtrans_status_address_must_be_loopback_unless_insecure() {
     let [problem] = &problems_of("[gateways]\nmidtrans_status_address = \"127.0.0.1:8443\"")[..] else { panic!("no key") };
     assert!(problem.contains("gateways.midtrans_keys_file"), "{problem}");
 }
+
+#[test]
+fn profile_sets_the_timing_and_explicit_keys_win() {
+    assert_eq!(with_flags(&[]).unwrap().config.raft.timing(), Profile::Local.timing());
+    for profile in Profile::ALL {
+        let loaded = with_flags(&[&format!("raft.profile={}", profile.name().to_uppercase())]).unwrap();
+        assert_eq!((loaded.config.raft.timing(), loaded.warnings), (profile.timing(), Vec::new()));
+    }
+    // The key wins even over a profile in a later source.
+    let loaded = with_flags(&["raft.heartbeat=30ms", "raft.profile=zone"]).unwrap();
+    assert_eq!(loaded.config.raft.timing(), Timing { heartbeat: Duration::from_millis(30), ..Profile::Zone.timing() });
+    assert_eq!(loaded.warnings, ["raft.heartbeat in flag --set is \"30ms\", which overrides the 100ms of raft.profile zone"]);
+    assert!(effective(&loaded, true).contains("election_timeout_min = \"500ms\"  # raft.profile zone"));
+}
+
+#[test]
+fn only_the_region_profile_lengthens_fixed_timeouts() {
+    let scaled = |profile: Profile| crate::limits::scaled_timeout(Duration::from_secs(1), profile.timing().heartbeat).as_secs();
+    assert_eq!(Profile::ALL.map(scaled), [1, 1, 4]);
+}
