@@ -226,6 +226,15 @@ groups:
           summary: 'Clock skew on node {{ $labels.node }} of {{ $labels.cluster }}'
           description: 'The clock of node {{ $labels.node }} differs from cluster time by {{ $value | humanizeDuration }}.'
           runbook_url: runbooks/StampedeClockSkew.md
+      - alert: StampedeTimingTooShort
+        expr: stampede_raft_timing_usage_ratio > 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Raft timing of {{ $labels.instance }} in {{ $labels.cluster }} is too short'
+          description: 'Round trips and disk syncs take {{ $value | humanize }} times what the timing allows. `stampede status` names the raft.profile that fits.'
+          runbook_url: runbooks/StampedeTimingTooShort.md
       - alert: StampedeVersionSkew
         expr: count without (version, revision) (count by (cluster, job, version, revision) (stampede_build_info)) > 1
         for: 1h

@@ -12,6 +12,7 @@ pub mod health;
 pub mod http;
 pub mod metrics;
 pub mod node;
+pub mod peer_watch;
 pub mod serial_key;
 pub mod status_watcher;
 pub mod storage_stats;

@@ -388,6 +388,17 @@ impl Cluster {
         format!("127.0.0.1:{}", self.ports(node).webhook)
     }
 
+    /// Leaves the timing to `raft.profile`, for nodes started from now on.
+    pub(crate) fn remove_timing_keys(&self) {
+        fs::write(self.path("shared.toml"), self.shared_config().replace(RAFT, "")).unwrap();
+    }
+
+    /// Returns a `cluster.members` setting. `peer` gives each member's `peer` and `dial` keys.
+    pub(crate) fn members_setting(&self, peer: impl Fn(u64) -> String) -> String {
+        let member = |node| format!("{{ id = {node}, client = '{}', {} }}", self.client_address(node), peer(node));
+        format!("cluster.members=[{}]", self.nodes().into_iter().map(member).collect::<Vec<_>>().join(", "))
+    }
+
     fn list(&self, port: impl Fn(Ports) -> u16) -> String {
         let all: Vec<String> = self.ports.iter().map(|ports| format!("127.0.0.1:{}", port(*ports))).collect();
         all.join(",")
@@ -426,7 +437,7 @@ impl Cluster {
     pub(crate) fn statuses(&self) -> Vec<Value> {
         let output = self.stampede(&["status", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        all.as_array().map(|rows| rows.iter().filter(|row| row["node"].is_u64()).cloned().collect()).unwrap_or_default()
+        all.as_array().map(|rows| rows.iter().filter(|row| row["role"] != "unreachable").cloned().collect()).unwrap_or_default()
     }
 
     pub(crate) fn leader(&self) -> Option<u64> {

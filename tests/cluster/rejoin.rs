@@ -155,7 +155,7 @@ fn init_requires_every_member_and_works_at_any() {
     }
     let made = cluster.stampede(&["init", "--name", "test"]);
     let told = String::from_utf8_lossy(&made.stderr);
-    assert!(!made.status.success() && told.contains("member 3 at") && told.contains("start every member"), "{told}");
+    assert!(!made.status.success() && told.contains("member 3 at") && told.contains("connection refused"), "{told}");
     assert!(told.contains("nothing was changed"), "{told}");
     cluster.start(3);
     cluster.until_started(3);

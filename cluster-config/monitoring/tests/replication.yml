@@ -554,6 +554,22 @@ tests:
               description: 'Nodes have different ledgers at the same log index, and no majority agrees on one (value 1). All nodes keep serving.'
               runbook_url: 'runbooks/StampedeLedgersDisagree.md'
               summary: 'Ledgers of c have diverged with no majority'
+  - name: 'Timing that stays too short fires; a slow spell and a near miss do not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_timing_usage_ratio{cluster="c",job="stampede",instance="1"}', values: '0.1x2 3x2 0.1x4 2x20'}
+      - {series: 'stampede_raft_timing_usage_ratio{cluster="c",job="stampede",instance="2"}', values: '0.9x31'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StampedeTimingTooShort, exp_alerts: []}
+      - {eval_time: 14m, alertname: StampedeTimingTooShort, exp_alerts: []}
+      - eval_time: 18m
+        alertname: StampedeTimingTooShort
+        exp_alerts:
+          - exp_labels: {severity: 'warning', instance: '1', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Round trips and disk syncs take 2 times what the timing allows. `stampede status` names the raft.profile that fits.'
+              runbook_url: 'runbooks/StampedeTimingTooShort.md'
+              summary: 'Raft timing of 1 in c is too short'
   - name: 'A clock is one second ahead'
     interval: 1m
     input_series:

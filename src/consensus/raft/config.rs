@@ -49,6 +49,13 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
     config.validate().map_err(|error| StartError::Settings(error.to_string()))
 }
 
+impl NodeSettings {
+    /// Scales the timeout of an exchange between peers to this node's timing.
+    pub(crate) fn scaled(&self, timeout: Duration) -> Duration {
+        limits::scaled_timeout(timeout, self.heartbeat)
+    }
+}
+
 /// Turns off a [`Safeguard`](crate::consensus::api::Safeguard). For tests only.
 #[cfg(debug_assertions)]
 pub(crate) fn without(safeguard: crate::consensus::api::Safeguard, config: Config) -> Config {

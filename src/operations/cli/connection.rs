@@ -16,6 +16,7 @@ use crate::domain::Refusal;
 use crate::limits::{
     CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT,
 };
+use crate::transport::peers::{Cause, Fault};
 
 /// Client or admin addresses, and the timeout of the command.
 #[derive(Debug, Clone)]
@@ -86,6 +87,8 @@ struct Attempts {
     last_error: Option<String>,
     /// Every server in the last round returned `UNIMPLEMENTED`.
     is_unimplemented: bool,
+    /// Servers of the last round that accepted no connection, and why.
+    unreachable: Vec<(String, Fault)>,
 }
 
 impl Attempts {
@@ -112,8 +115,10 @@ impl Servers {
         loop {
             let mut connected = false;
             told.is_unimplemented = true;
+            told.unreachable.clear();
             for address in &self.addresses {
-                let Ok(channel) = connect(address, deadline).await else { continue };
+                let channel = connect(address, deadline).await.map_err(|fault| told.unreachable.push((address.clone(), fault)));
+                let Ok(channel) = channel else { continue };
                 connected = true;
                 let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
                 let status = match timeout(within, send(Attempt { address: address.clone(), channel, timeout: within })).await {
@@ -153,7 +158,7 @@ impl Servers {
             (false, Some(_)) => Code::TimedOut,
             (false, None) => Code::Unreachable,
         };
-        let last = told.last_error.unwrap_or(asked.clone());
+        let last = told.last_error.unwrap_or(asked);
         match code {
             _ if told.is_unimplemented => Failure::new(
                 code,
@@ -177,23 +182,32 @@ impl Servers {
                     self.flag
                 ),
             ),
-            _ => Failure::new(
-                code,
-                format!("{}: cannot connect to {asked}", call.action),
-                format!("check that a node is running there, or specify others with {} host:port,host:port", self.flag),
-            ),
+            _ => {
+                let each: Vec<String> =
+                    told.unreachable.iter().map(|(address, fault)| format!("{address} ({fault})")).collect();
+                let next = told.unreachable.first().map_or(Cause::Network, |(_, fault)| fault.cause).next_step();
+                Failure::new(
+                    code,
+                    format!("{}: cannot connect to {}", call.action, each.join(", ")),
+                    format!("{next}; {} host:port,host:port selects other nodes", self.flag),
+                )
+            }
         }
     }
 }
 
-async fn connect(address: &str, deadline: Instant) -> Result<Channel, ()> {
+async fn connect(address: &str, deadline: Instant) -> Result<Channel, Fault> {
     // Keep-alives detect a server that disappears silently, even while a long stream is idle.
     let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(drop)?
+        .map_err(|_| Fault::new(Cause::Network, "it is not a valid host:port"))?
         .connect_timeout(CLI_CONNECT_TIMEOUT)
         .http2_keep_alive_interval(HTTP2_KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(HTTP2_KEEP_ALIVE_TIMEOUT);
-    timeout_at(deadline, endpoint.connect()).await.map_err(drop)?.map_err(drop)
+    let connected = timeout_at(deadline, endpoint.connect()).await;
+    connected.map_err(|_| Fault::new(Cause::Timeout, "connection timed out"))?.map_err(|error| match endpoint.uri().port() {
+        Some(_) => Fault::of_error(&error),
+        None => Fault::new(Cause::Network, "the address has no port"),
+    })
 }
 
 const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";

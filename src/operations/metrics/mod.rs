@@ -27,6 +27,7 @@ use prometheus_client::registry::Registry;
 use self::page::Page;
 pub use self::runtimes::Runtimes;
 use super::health::{Check, Lifecycle};
+use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageStatsCache;
 use crate::consensus::NodeStatus;
@@ -85,6 +86,8 @@ pub struct Metrics<O> {
     pub log_times: Arc<LogLatencies>,
     /// Sampled periodically by a background task.
     pub figures: Arc<StorageStatsCache>,
+    /// Updated by the peer watch.
+    pub findings: SharedFindings,
     /// Microseconds that each earlier scrape took.
     pub scrape_us: Histogram,
     pub lifecycle: Arc<Lifecycle>,
@@ -149,7 +152,9 @@ impl<O: Observed> Collector for Scrape<O> {
         consensus::encode_client_results(&mut page, observed.counters())?;
         consensus::encode_work(&mut page, observed.counters())?;
         consensus::encode_latencies(&mut page, observed.counters(), &self.metrics.log_times)?;
-        peers::encode(&mut page, &self.metrics.seen.peers(&self.status), &self.metrics.peers)?;
+        let others = self.metrics.seen.peers(&self.status);
+        peers::encode(&mut page, &others, &self.metrics.peers)?;
+        peers::encode_timing(&mut page, &others, &self.metrics.findings.lock())?;
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
         calls::encode(&mut page, &self.metrics.calls)?;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::page::Page;
+use crate::operations::peer_watch::Findings;
 use crate::transport::peers::PeerMetrics;
 
 /// `peers` with their names as labels.
@@ -19,5 +20,19 @@ pub(super) fn encode(page: &mut Page<'_>, peers: &[(u64, String)], figures: &Pee
         "stampede_raft_replication_duration_seconds",
         "Leader only: time from sending entries to a peer until they were durable there",
         peers.iter().map(|(peer, calls)| ([*peer], &calls.synced)),
+    )
+}
+
+pub(super) fn encode_timing(page: &mut Page<'_>, peers: &[(u64, String)], findings: &Findings) -> fmt::Result {
+    let round_trip = |node_id| findings.round_trips.get(node_id).copied().unwrap_or_default().as_secs_f64();
+    page.gauges(
+        "stampede_raft_peer_round_trip_seconds",
+        "Median round trip of the recent probes of a peer; 0 if too few were answered",
+        peers.iter().map(|(node_id, name)| ([("peer", name.as_str())], round_trip(node_id))),
+    )?;
+    page.gauge(
+        "stampede_raft_timing_usage_ratio",
+        "Measured round trip and sync time, as a share of what the Raft timing (raft.profile) allows; above 1 it is too short",
+        findings.timing_usage,
     )
 }

@@ -44,6 +44,7 @@ fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorage
         runtimes: Runtimes::new(runtime.handle(), runtime.handle()),
         log_times: Arc::default(),
         figures: Arc::default(),
+        findings: Arc::default(),
         scrape_us: Histogram::default(),
         lifecycle: Arc::default(),
         seen: Arc::new(StatusWatcher::new([1, 3])),
@@ -253,7 +254,7 @@ fn unit(name: &str) -> &'static str {
     let table =
         [("_seconds", "seconds"), ("_bytes", "bytes"), ("_idr", "rupiah"), ("_entries", "entries"), ("_commands", "commands")];
     let table = table.into_iter().chain([("_commands_max", "commands"), ("_serials", "stamps"), ("_orders", "orders")]);
-    let table = table.chain([("_index", "log index"), ("_info", "1"), ("_fds", "descriptors")]);
+    let table = table.chain([("_index", "log index"), ("_info", "1"), ("_fds", "descriptors"), ("_ratio", "ratio")]);
     table.into_iter().find(|(end, _)| name.ends_with(end)).map_or("count", |(_, unit)| unit)
 }
 

@@ -7,7 +7,8 @@ use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
-const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id";
+const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id, and keep the \
+                       data until `stampede health` reports a healthy cluster";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
                         node's own directory is lost, replace the node";
 const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::fatal;
+use crate::domain::KeyCheck;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::raft::JoinToken;
@@ -18,6 +19,11 @@ use crate::transport::peers::{Ban, token};
 
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the node with `stampede node --join \
                            TOKEN`; for a cluster that `stampede init` creates, set node.id to this node's id in cluster.members";
+/// A node that exits cannot know whether its directory holds the last copy of the ledger.
+const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy cluster without it; to add this machine as a \
+                         new node, create a token with `stampede member add`, and start it on another, new directory with `stampede \
+                         node --join TOKEN`";
+const USE_NEW_DIRECTORY: &str = "set node.data_dir to a new directory, and retry with the same --join TOKEN";
 
 /// Returns this node's data directory, bound to its cluster if it has one, and its advertised
 /// addresses.
@@ -28,6 +34,7 @@ const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member
 pub(super) async fn resolve_identity(
     config: &Config,
     join: Option<&str>,
+    key_check: KeyCheck,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
@@ -45,9 +52,9 @@ pub(super) async fn resolve_identity(
         // Fail before requesting an id, which would be wasted.
         (0, Some(found), Some(_)) if !DataDir::is_joining(&path) => {
             let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
-            Err(Failure::new(Code::StorageUnusable, message, "empty the directory, and retry with the same --join TOKEN"))
+            Err(Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY))
         }
-        (0, _, Some(join)) => join_with_token(config, &join, at).await,
+        (0, _, Some(join)) => join_with_token(config, &join, at, key_check).await,
         (0, _, None) => {
             let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
@@ -70,11 +77,7 @@ fn foreign_cluster(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failu
         join.cluster_id,
         join.cluster_name
     );
-    Failure::new(
-        Code::StorageUnusable,
-        message,
-        "give the new node an empty data directory, and retry with the same --join TOKEN",
-    )
+    Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY)
 }
 
 /// Requests an id from the cluster, and persists it before the node acts under that id.
@@ -82,13 +85,22 @@ async fn join_with_token(
     config: &Config,
     join: &JoinToken,
     at: AdvertisedAddresses,
+    key_check: KeyCheck,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let path = config.node.data_dir.clone();
     let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
     tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
-    let admitted = contact::present_token(join, joiner, &at).await.map_err(|refused| {
-        let next = "create a new token with `stampede member add`; a node whose disk was wiped is a new node and needs its own";
-        Failure::new(Code::RefusedForSafety, refused, next)
+    let admitted = contact::request_admission(join, joiner, &at, &key_check).await.map_err(|refused| {
+        let next = if refused.is_about_serial_key {
+            format!(
+                "copy the cluster's serial key to {}, and retry with the same --join TOKEN",
+                config.serials.key_file.display()
+            )
+        } else {
+            "create a new token with `stampede member add`; a node whose disk was wiped is a new node and needs its own"
+                .to_owned()
+        };
+        Failure::new(Code::RefusedForSafety, refused.message, next)
     })?;
     tracing::info!(
         event = "admitted",
@@ -146,10 +158,10 @@ pub(super) fn banned(ban: Ban) -> Failure {
 
 pub(super) fn removed(message: String) -> Failure {
     tracing::error!(event = "removed", "{message}");
-    Failure::new(Code::Removed, message, HOW_TO_JOIN)
+    Failure::new(Code::Removed, message, KEEP_DATA)
 }
 
 pub(super) fn wrong_disk(message: String) -> Failure {
     tracing::error!(event = "wrong_disk", "{message}");
-    Failure::new(Code::StorageUnusable, message, HOW_TO_JOIN)
+    Failure::new(Code::StorageUnusable, message, KEEP_DATA)
 }

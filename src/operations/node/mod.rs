@@ -13,6 +13,7 @@
 
 pub mod fatal;
 mod join;
+mod observe;
 mod ports;
 mod reload;
 pub mod stop;
@@ -32,24 +33,21 @@ use super::config::{Config, LoadedConfig, MemberAddresses};
 use super::exit::{Code, Failure};
 use super::gateway_secrets;
 use super::health::Lifecycle;
-use super::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes};
 use super::serial_key::{self, KeyFile};
-use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use crate::clock;
 use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
-use crate::counters::Histogram;
-use crate::domain::LedgerView as _;
 use crate::domain::invariants::contradictions;
-use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL};
+use crate::domain::{KeyCheck, LedgerView as _};
+use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
 use crate::proto::storage::MemberNode;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
-use crate::transport::gateways::{self, WebhookMetrics};
+use crate::transport::gateways;
+use crate::transport::peers::DialOverrides;
 use crate::transport::peers::contact::{self, ConfiguredMembers};
-use crate::transport::peers::{DialOverrides, PeerMetrics};
-use crate::transport::{CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
+use crate::transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 
 /// Everything that lives as long as the node.
 struct RunningNode {
@@ -61,7 +59,7 @@ struct RunningNode {
     storage_error: watch::Sender<Option<StorageError>>,
     /// Identity presented to peers. `init` or the join token binds it to a cluster.
     identity: ClusterIdentity,
-    peer_metrics: Arc<PeerMetrics>,
+    peers: GrpcPeers,
     started: std::time::Instant,
     /// How long a member may be out of contact with the leader before it counts as unreachable.
     contact_timeout: Duration,
@@ -89,7 +87,7 @@ pub async fn run(
         tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
     }
     let running = tokio::select! {
-        started = start(config, join) => started?,
+        started = start(config, join, secrets.serial_key.key.key_check()) => started?,
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
@@ -155,9 +153,9 @@ pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failur
     })
 }
 
-async fn start(config: &Config, join: Option<&str>) -> Result<RunningNode, Failure> {
+async fn start(config: &Config, join: Option<&str>, key_check: KeyCheck) -> Result<RunningNode, Failure> {
     let started = std::time::Instant::now();
-    let (data, at) = join::resolve_identity(config, join).await?;
+    let (data, at) = join::resolve_identity(config, join, key_check).await?;
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let opened = data.clone();
     let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
@@ -171,7 +169,7 @@ async fn start(config: &Config, join: Option<&str>) -> Result<RunningNode, Failu
         "log and ledger are open"
     );
     let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
-    let identity = identity.reached_at(&at.peer);
+    let identity = identity.reached_at(&at.peer).with_serial_key(key_check);
     let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
     let named = ConfiguredMembers { members, dial: dial(config) };
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;
@@ -180,23 +178,12 @@ async fn start(config: &Config, join: Option<&str>) -> Result<RunningNode, Failu
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
-    let peers = GrpcPeers::new(identity.clone(), dial(config));
-    let peer_figures = peers.figures();
-    let node = Node::start(settings(config, node_id), log.clone(), ledger, peers, Arc::new(clock::unix_ms)).await;
+    let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
+    let node = Node::start(settings(config, node_id), log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
     let node = node.map_err(|error| fatal::of_start(&error))?;
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
-    Ok(RunningNode {
-        node,
-        log,
-        data,
-        lifecycle,
-        storage_error,
-        identity,
-        peer_metrics: peer_figures,
-        started,
-        contact_timeout: answer_within,
-    })
+    Ok(RunningNode { node, log, data, lifecycle, storage_error, identity, peers, started, contact_timeout: answer_within })
 }
 
 /// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a
@@ -360,33 +347,12 @@ impl LeadershipTransfer for RunningNode {
         self.node.hears_a_majority()
     }
 
+    fn attempt_timeout(&self) -> Duration {
+        self.node.settings().scaled(TRANSFER_ATTEMPT_TIMEOUT)
+    }
+
     async fn transfer_leader(&self, within: Duration) -> Result<u64, TransferError> {
         self.node.transfer_leader(None, within).await
-    }
-}
-
-impl Observed for ClusterNode {
-    fn status(&self) -> NodeStatus {
-        self.status()
-    }
-
-    fn counters(&self) -> &crate::consensus::Metrics {
-        self.metrics()
-    }
-
-    fn unheard_voters(&self) -> usize {
-        self.unheard_voters()
-    }
-
-    fn ledger(&self) -> Result<LedgerStats, StorageError> {
-        let view = self.ledger().view();
-        let oldest = view.refunds_due(None, 1)?.first().map(|refund| refund.due_at);
-        Ok(LedgerStats {
-            totals: view.totals()?,
-            series: view.all_series()?,
-            refunds_due: *view.refunds_due_by_reason(),
-            oldest_refund_due_at: oldest,
-        })
     }
 }
 
@@ -398,44 +364,4 @@ fn members(config: &Config) -> Vec<MemberNode> {
         client_address: member.client.clone(),
     };
     config.cluster.members.iter().map(member).collect()
-}
-
-/// Collects the sources of `/metrics`.
-fn node_metrics(
-    config: &Config,
-    running: &RunningNode,
-    calls: Arc<CallMetrics>,
-    notices: Arc<WebhookMetrics>,
-    features: String,
-    clients: &Handle,
-) -> Metrics<ClusterNode> {
-    let node_id = running.data.identity().node_id;
-    let others = config.cluster.members.iter().map(|member| member.id).filter(|id| *id != node_id);
-    let data = running.data.clone();
-    let node_name = if config.node.name.is_empty() { format!("node-{node_id}") } else { config.node.name.clone() };
-    Metrics {
-        observed: running.node.clone(),
-        names: Box::new(move || {
-            let identity = data.identity();
-            NodeLabels {
-                node_id: identity.node_id.to_string(),
-                node_name: node_name.clone(),
-                cluster_id: identity.cluster_id,
-                cluster_name: identity.cluster_name,
-            }
-        }),
-        calls,
-        notices,
-        peers: running.peer_metrics.clone(),
-        runtimes: Runtimes::new(&Handle::current(), clients),
-        log_times: running.log.times(),
-        figures: Arc::default(),
-        scrape_us: Histogram::default(),
-        lifecycle: running.lifecycle.clone(),
-        seen: Arc::new(StatusWatcher::new(others)),
-        disk_floor_bytes: config.node.disk_floor.bytes(),
-        started_at_ms: clock::unix_ms(),
-        features,
-        on_storage_error: running.on_storage_error(),
-    }
 }

@@ -11,14 +11,15 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
-use super::{RunningNode, Secrets};
+use super::{RunningNode, Secrets, observe};
 use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
-use crate::operations::config::{LoadedConfig, Size};
+use crate::operations::config::{Config, LoadedConfig, Size};
 use crate::operations::disk_floor::DiskFloor;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::health::Lifecycle;
 use crate::operations::http;
 use crate::operations::metrics::Metrics;
+use crate::operations::peer_watch::{PeerWatch, SharedFindings};
 use crate::operations::status_watcher::StatusWatcher;
 use crate::operations::storage_stats::{StorageSample, StorageStatsCache};
 use crate::operations::support::NodeInternals;
@@ -54,7 +55,7 @@ impl Ports {
         let config = &loaded.config;
         let listen = &config.listen;
         let (calls, notices) = (CallMetrics::new(), Arc::<WebhookMetrics>::default());
-        let metrics = Arc::new(super::node_metrics(config, running, calls.clone(), notices.clone(), features, clients));
+        let metrics = Arc::new(observe::node_metrics(config, running, calls.clone(), notices.clone(), features, clients));
         let (close_outer, close_peers) = (watch::Sender::new(false), watch::Sender::new(false));
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
@@ -83,6 +84,7 @@ impl Ports {
 
         tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
         tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
+        tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
 
         let mut outer = JoinSet::new();
         let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
@@ -102,11 +104,11 @@ impl Ports {
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
+        let service = service.completing_status(observe::complete_status(config, metrics.findings.clone()));
         let inside = node_internals(running, loaded, log, metrics.clone());
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
-        let seen = metrics.seen.clone();
-        let closed = wait_for(close_outer.subscribe());
+        let (seen, closed) = (metrics.seen.clone(), wait_for(close_outer.subscribe()));
         outer.spawn(async {
             ("metrics", http::serve(metrics_listener, metrics, closed).await.map_err(|error| error.to_string()))
         });
@@ -213,6 +215,24 @@ fn watch_disk_space(
 ) -> impl Future<Output = ()> + Send + use<> {
     let (node, data) = (running.node.clone(), running.data.clone());
     let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_figures(), move |is_low| node.set_disk_low(is_low));
+    async {
+        tokio::select! {
+            () = watching => {}
+            () = wait_for(closed) => {}
+        }
+    }
+}
+
+/// Probes the other members.
+fn watch_peers(
+    config: &Config,
+    running: &RunningNode,
+    findings: SharedFindings,
+    closed: watch::Receiver<bool>,
+) -> impl Future<Output = ()> + Send + use<> {
+    let node = running.node.clone();
+    let watching =
+        PeerWatch::new(running.peers.clone(), config.raft.timing(), running.log.times()).run(move || node.status(), findings);
     async {
         tokio::select! {
             () = watching => {}

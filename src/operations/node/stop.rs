@@ -95,6 +95,10 @@ pub trait LeadershipTransfer: Sync {
     fn status(&self) -> NodeStatus;
     /// Whether this leader is in contact with a majority. Without one, no node can take over.
     fn hears_a_majority(&self) -> bool;
+    /// Returns the time for one attempt.
+    fn attempt_timeout(&self) -> Duration {
+        TRANSFER_ATTEMPT_TIMEOUT
+    }
     fn transfer_leader(&self, within: Duration) -> impl Future<Output = Result<u64, TransferError>> + Send;
 }
 
@@ -114,7 +118,7 @@ pub async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> boo
         if others == 0 || left.is_zero() {
             return false;
         }
-        match node.transfer_leader(left.min(TRANSFER_ATTEMPT_TIMEOUT)).await {
+        match node.transfer_leader(left.min(node.attempt_timeout())).await {
             Ok(leader) => {
                 tracing::info!(event = "leadership_handed_over", leader, "leadership transferred");
                 return true;

@@ -2,7 +2,7 @@
 //!
 //! Each peer has one lazy connection for small, urgent messages and another for snapshots, so that
 //! heartbeats never queue behind a snapshot. Connections are opened on demand and reopened when
-//! they break. This module never retries a call; consensus does.
+//! they break or reach the wrong node. This module never retries a call; consensus does.
 //!
 //! The urgent connection also counts as broken when its data goes unacknowledged for a second. TCP
 //! doubles its wait before each retransmission, so after a partition heals, a peer could stay
@@ -18,19 +18,19 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
-use hyper_util::client::legacy::connect::HttpConnector;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, ConnectError, Request, Response, Status, Streaming};
+use tonic::{Code, Request, Response, Status, Streaming};
 use tonic_types::StatusExt;
 
 use super::ClusterIdentity;
+use super::connection::{Client, Connection};
+use super::fault::{self, Cause, Fault};
 use super::identity::Cluster;
 use super::metrics::{PeerCalls, PeerMetrics};
+use super::probe::PeerProbe;
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
-use crate::proto::raft::peer_service_client::PeerServiceClient;
 use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse,
@@ -43,15 +43,16 @@ use crate::transport::errors::ERROR_DOMAIN;
 #[doc(hidden)]
 pub use crate::aliases::transport_peers_client::*;
 
-type Client = PeerServiceClient<Channel>;
-
 /// Creates links to the other nodes. Consensus owns them.
+#[derive(Clone)]
 pub struct GrpcPeers {
     identity: ClusterIdentity,
     /// Overrides by node id, and by the address in the log for a node that replaces a member at
     /// that address under a new id.
     dial: DialOverrides,
     figures: Arc<PeerMetrics>,
+    /// Scales the connections' timeouts.
+    heartbeat: Duration,
 }
 
 /// Addresses at which this node calls peers instead of the addresses in the log.
@@ -70,7 +71,19 @@ impl DialOverrides {
 impl GrpcPeers {
     #[must_use]
     pub fn new(identity: ClusterIdentity, dial: DialOverrides) -> Self {
-        Self { identity, dial, figures: Arc::default() }
+        Self { identity, dial, figures: Arc::default(), heartbeat: Duration::ZERO }
+    }
+
+    /// Scales the connections' timeouts to this heartbeat interval.
+    #[must_use]
+    pub fn with_heartbeat(self, heartbeat: Duration) -> Self {
+        Self { heartbeat, ..self }
+    }
+
+    #[must_use]
+    pub fn probe(&self, node_id: u64, peer_address: &str) -> PeerProbe {
+        let address = self.dial.address(node_id, peer_address);
+        PeerProbe::new(GrpcPeerLink::scaled(&self.identity, node_id, address, self.heartbeat), self.identity.clone(), address)
     }
 
     #[must_use]
@@ -83,7 +96,7 @@ impl Peers for GrpcPeers {
     type Link = GrpcPeerLink;
 
     fn link(&self, node_id: u64, peer_address: &str) -> GrpcPeerLink {
-        let link = GrpcPeerLink::new(&self.identity, node_id, self.dial.address(node_id, peer_address));
+        let link = GrpcPeerLink::scaled(&self.identity, node_id, self.dial.address(node_id, peer_address), self.heartbeat);
         GrpcPeerLink { calls: self.figures.of(node_id), ..link }
     }
 }
@@ -94,16 +107,45 @@ pub struct GrpcPeerLink {
     identity: ClusterIdentity,
     /// Id of the peer.
     node_id: u64,
-    /// The client, or an error message if the address is invalid.
-    urgent: Result<Client, String>,
-    bulk: Result<Client, String>,
+    urgent: Arc<Connection>,
+    bulk: Arc<Connection>,
     calls: Arc<PeerCalls>,
 }
 
 impl GrpcPeerLink {
     pub(super) fn new(identity: &ClusterIdentity, node_id: u64, address: &str) -> Self {
-        let (urgent, bulk) = (connect_lazily(address, Some(limits::PEER_TCP_USER_TIMEOUT)), connect_lazily(address, None));
+        Self::scaled(identity, node_id, address, Duration::ZERO)
+    }
+
+    fn scaled(identity: &ClusterIdentity, node_id: u64, address: &str, heartbeat: Duration) -> Self {
+        let scaled = |timeout| limits::scaled_timeout(timeout, heartbeat);
+        let connection =
+            |unacknowledged_max| Arc::new(Connection::new(address, scaled(limits::PEER_CONNECT_TIMEOUT), unacknowledged_max));
+        let (urgent, bulk) = (connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT))), connection(None));
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
+    }
+
+    /// Makes the next calls resolve the address again.
+    pub(super) fn reconnect(&self) {
+        self.urgent.discard();
+        self.bulk.discard();
+    }
+
+    /// Like [`Self::identify`], but keeps the cause of a failure.
+    pub(super) async fn identify_or_fault(&self, within: Duration) -> Result<IdentifyResponse, Fault> {
+        let mut client = self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
+        match tokio::time::timeout(within, client.identify(self.request_with_identity(IdentifyRequest {}))).await {
+            Ok(response) => response.map(Response::into_inner).map_err(|status| self.reconnect_if_misdirected(&status)),
+            Err(_) => Err(Fault::new(Cause::Timeout, format!("no response within {within:?}"))),
+        }
+    }
+
+    fn reconnect_if_misdirected(&self, status: &Status) -> Fault {
+        let fault = Fault::of_status(status);
+        if matches!(fault.cause, Cause::WrongPeer | Cause::NoCluster) {
+            self.reconnect();
+        }
+        fault
     }
 
     /// Asks the node which cluster it belongs to.
@@ -126,7 +168,7 @@ impl GrpcPeerLink {
         request: crate::proto::raft::AdmitRequest,
         within: Duration,
     ) -> Result<crate::proto::raft::AdmitResponse, Status> {
-        let mut client = connect_lazily(address, None).map_err(Status::invalid_argument)?;
+        let mut client = Connection::new(address, within, None).client().map_err(Status::invalid_argument)?;
         let mut request = Request::new(request);
         request.set_timeout(within);
         let response = tokio::time::timeout(within, client.admit(request)).await;
@@ -149,7 +191,7 @@ impl GrpcPeerLink {
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let client = self.urgent.clone().map_err(LinkError::Unreachable)?;
+        let client = self.urgent.client().map_err(LinkError::Unreachable)?;
         let mut request = self.request_with_identity(request);
         request.set_timeout(within);
         self.calls.count(match tokio::time::timeout(within, send(client, request)).await {
@@ -162,40 +204,17 @@ impl GrpcPeerLink {
     /// Converts the status of a failed call, and applies any ban of this node that it carries.
     fn on_failure(&self, status: &Status) -> LinkError {
         self.identity.ban_if_rejected(status);
+        self.reconnect_if_misdirected(status);
         link_error(status)
     }
-}
-
-/// `unacknowledged_max` takes effect only on Linux.
-#[cfg_attr(not(target_os = "linux"), expect(unused_variables))]
-fn connect_lazily(address: &str, unacknowledged_max: Option<Duration>) -> Result<Client, String> {
-    let mut tcp = HttpConnector::new();
-    tcp.set_nodelay(true);
-    tcp.set_connect_timeout(Some(limits::PEER_CONNECT_TIMEOUT));
-    #[cfg(target_os = "linux")]
-    tcp.set_tcp_user_timeout(unacknowledged_max);
-    let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| format!("{address}: {error}"))?;
-    let channel = endpoint
-        .initial_stream_window_size(limits::HTTP2_STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(limits::HTTP2_CONNECTION_WINDOW_BYTES)
-        .http2_keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
-        .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
-        .keep_alive_while_idle(true)
-        .connect_with_connector_lazy(tcp);
-    Ok(PeerServiceClient::new(channel)
-        .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX))
 }
 
 /// Classifies a failed call. It is *unreachable* only if it certainly never reached the peer, and
 /// *refused* only if the peer said so with one of our own errors.
 fn link_error(status: &Status) -> LinkError {
-    let mut source = std::error::Error::source(status);
-    while let Some(error) = source {
-        if error.is::<ConnectError>() {
-            return LinkError::Unreachable(error.to_string());
-        }
-        source = error.source();
+    if fault::is_connect_error(status) {
+        let fault = Fault::of_status(status);
+        return LinkError::Unreachable(format!("{fault}; {}", fault.cause.next_step()));
     }
     let refused = status
         .get_details_error_info()
@@ -249,7 +268,7 @@ impl PeerLink for GrpcPeerLink {
         requests: BoxStream<'static, AppendRequest>,
         timeout: Duration,
     ) -> Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError> {
-        let mut client = self.urgent.clone().map_err(LinkError::Unreachable)?;
+        let mut client = self.urgent.client().map_err(LinkError::Unreachable)?;
         let pending = PendingAppends::default();
         let request = self.request_with_identity(TimedRequests { requests, pending: pending.clone() });
         let opened = tokio::time::timeout(timeout, client.append(request)).await;
@@ -285,7 +304,7 @@ impl PeerLink for GrpcPeerLink {
         snapshot: RocksSnapshot,
         within: Duration,
     ) -> Result<SnapshotResponse, SnapshotSendError> {
-        let mut client = self.bulk.clone().map_err(LinkError::Unreachable)?;
+        let mut client = self.bulk.client().map_err(LinkError::Unreachable)?;
         let header = SnapshotHeader { vote: Some(vote), manifest: Some(snapshot.manifest().clone()) };
         // A read error ends the stream early. The receiver sees that files are missing and rejects
         // it.
@@ -377,7 +396,7 @@ mod tests {
     #[tokio::test]
     async fn connect_failure_is_unreachable() {
         let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
-        let mut client = connect_lazily(&closed.to_string(), None).expect("an address");
+        let mut client = Connection::new(&closed.to_string(), limits::PEER_CONNECT_TIMEOUT, None).client().expect("an address");
         let status = client.vote(VoteRequest::default()).await.expect_err("the port is closed");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }

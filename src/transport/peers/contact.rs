@@ -6,7 +6,9 @@ use tonic::Status;
 use tonic_types::StatusExt;
 
 use super::client::{DialOverrides, GrpcPeerLink};
+use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity, disk_copied_message};
+use super::repeats::Repeats;
 use crate::consensus::LinkError;
 use crate::limits;
 use crate::proto::raft::{AdmitRequest, Admitted, JoinToken, admit_response};
@@ -24,12 +26,33 @@ pub struct AdvertisedAddresses {
     pub client: String,
 }
 
+/// A member's permanent refusal of a joining node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JoinRefusal {
+    pub message: String,
+    /// The node has another serial key. Its token is still unused.
+    pub is_about_serial_key: bool,
+}
+
+/// Calls [`request_admission`] without a serial key to compare.
+///
+/// # Errors
+/// A member's permanent refusal.
+pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedAddresses) -> Result<Admitted, String> {
+    request_admission(token, joiner, at, &[]).await.map_err(|refusal| refusal.message)
+}
+
 /// Asks the members listed in the token, and any leader that they name, until one admits this node.
 /// Waits indefinitely while none can, such as without a leader or during another membership change.
 ///
 /// # Errors
 /// A member's permanent refusal.
-pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedAddresses) -> Result<Admitted, String> {
+pub async fn request_admission(
+    token: &JoinToken,
+    joiner: [u8; 16],
+    at: &AdvertisedAddresses,
+    serial_key_check: &[u8],
+) -> Result<Admitted, JoinRefusal> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
         secret: token.secret.clone(),
@@ -37,7 +60,9 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedA
         peer_address: at.peer.clone(),
         client_address: at.client.clone(),
         cluster_id: token.cluster_id.clone(),
+        serial_key_check: serial_key_check.to_vec().into(),
     };
+    let mut repeats = Repeats::default();
     let mut said = String::new();
     let mut leader = String::new();
     loop {
@@ -59,17 +84,23 @@ pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedA
                     of_another.push(address);
                     status.message().to_owned()
                 }
-                Err(status) if is_permanent(&status) => return Err(format!("{address}: {}", status.message())),
+                Err(status) if is_permanent(&status) => {
+                    let is_about_serial_key = reason_of(&status) == Reason::OtherSerialKey.name();
+                    return Err(JoinRefusal { message: format!("{address}: {}", status.message()), is_about_serial_key });
+                }
+                Err(status) if fault::is_connect_error(&status) => {
+                    let fault = Fault::of_status(&status);
+                    format!("{fault}; {}", fault.cause.next_step())
+                }
                 Err(status) => status.message().to_owned(),
             };
-            let told = format!("{address}: {told}");
-            if told != said {
-                tracing::info!(event = "waiting_for_admission", "not a member yet: {told}");
-                said = told;
+            said = format!("{address}: {told}");
+            if repeats.is_new(&said) {
+                tracing::info!(event = "waiting_for_admission", "not a member yet: {said}");
             }
         }
         if token.peer_addresses.iter().all(|address| of_another.contains(&address)) {
-            return Err(said);
+            return Err(JoinRefusal { message: said, is_about_serial_key: false });
         }
         sleep(limits::JOIN_RETRY_DELAY).await;
     }
@@ -113,8 +144,7 @@ pub async fn check_disk(
     match GrpcPeerLink::new(identity, node_id, at).identify(limits::PEER_CONNECT_TIMEOUT).await {
         Err(LinkError::Refused(message)) if message.contains(super::identity::IS_THIS_NODE) => Err(format!(
             "node {node_id} is already running at {at}: this disk is a copy of its disk, and two nodes with one id could vote \
-             twice: stop this one; to add a node, empty its data directory, create a token with `stampede member add`, and \
-             start it with `stampede node --join TOKEN`"
+             twice"
         )),
         _ => Ok(()),
     }
@@ -136,8 +166,8 @@ enum ClusterMatch {
 }
 
 impl ConfiguredMembers {
-    /// Bans this node if a configured member belongs to a different cluster from its data
-    /// directory. Returns once a member has responded.
+    /// Bans this node if the configured members that respond belong to a different cluster from
+    /// its data directory. Returns once a member has responded.
     pub async fn watch_for_foreign_disk(self, identity: ClusterIdentity) {
         let me = identity.data().identity().node_id;
         if self.members.iter().all(|(node_id, _)| *node_id == me) {
@@ -157,6 +187,8 @@ impl ConfiguredMembers {
         if ours.cluster_id.is_empty() {
             return ClusterMatch::Unknown;
         }
+        // One stale address may lead to another cluster, so any member of ours outweighs it.
+        let mut found = ClusterMatch::Unknown;
         for (node_id, address) in self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id) {
             let link = GrpcPeerLink::new(identity, *node_id, self.dial.address(*node_id, address));
             let Ok(told) = link.identify(limits::PEER_CONNECT_TIMEOUT).await else { continue };
@@ -164,10 +196,9 @@ impl ConfiguredMembers {
                 return ClusterMatch::Same;
             }
             if told.made {
-                return ClusterMatch::Different(format!(
+                found = ClusterMatch::Different(format!(
                     "the data directory {} belongs to cluster {} ({}), but the configured node {node_id} at {address} belongs \
-                     to cluster {} ({}): give this node its own directory; to add a node, give it an empty one, create a token \
-                     with `stampede member add`, and start it with `stampede node --join TOKEN`",
+                     to cluster {} ({}): give this node its own directory, or correct that address",
                     identity.data().path().display(),
                     ours.cluster_id,
                     ours.cluster_name,
@@ -176,6 +207,6 @@ impl ConfiguredMembers {
                 ));
             }
         }
-        ClusterMatch::Unknown
+        found
     }
 }

@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 pub(crate) mod own_disks;
+pub(crate) mod proxy;
 
 /// Reports that a test is skipped because this machine lacks something.
 ///

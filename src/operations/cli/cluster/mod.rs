@@ -1,6 +1,7 @@
 //! Cluster administration: `init` and `leader` here, and `drain`, `member` and `status` in
 //! submodules.
 
+mod diagnosis;
 pub(super) mod drain;
 pub(super) mod member;
 pub(super) mod status;
@@ -69,6 +70,7 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
         Err(failure) => return Err(failure),
     };
     output::print_record(global.output, vec![("cluster_id", json!(cluster_id))]);
+    eprintln!("keep a copy of the serial key (serials.key_file) away from these machines: without it no stamp can be verified");
     Ok(())
 }
 

@@ -8,14 +8,17 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::diagnosis;
 use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT, READY_APPLY_LAG_ENTRIES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::ledger::order::short_name;
 use crate::operations::cli::output::{self, Record};
+use crate::operations::peer_watch::TIMING;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole};
+use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Problem};
+use crate::transport::peers::Cause;
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -40,25 +43,46 @@ struct ClusterPoll {
     rows: Vec<Record>,
     statuses: Vec<GetStatusResponse>,
     /// Errors of the nodes that did not respond.
-    errors: Vec<String>,
+    errors: Vec<(String, Failure)>,
+}
+
+impl ClusterPoll {
+    /// Prints why nodes did not respond, and the problems that the others report.
+    fn print_problems(&self) {
+        for (address, failure) in &self.errors {
+            eprintln!("{address}: {}", failure.message);
+        }
+        for problem in diagnosis::distinct_problems(&self.statuses) {
+            eprintln!("warning: {}; {}", problem.description, problem.next_step);
+        }
+    }
+
+    fn verdict(&self) -> Result<(), Failure> {
+        match self.errors.first() {
+            Some((_, first)) if self.statuses.is_empty() => {
+                Err(Failure::new(Code::Unreachable, "no node responded", &first.next))
+            }
+            _ => assess(&self.statuses, self.statuses.len() + self.errors.len()),
+        }
+    }
 }
 
 /// Prints one row for each `--admin` address.
 pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Failure> {
     let Some(every) = args.watch else {
         let look = poll_nodes(global, global.timeout).await;
-        output::print_records(global.output, &COLUMNS, look.rows);
-        look.errors.iter().for_each(|told| eprintln!("{told}"));
-        return prefix_verdict(assess(&look.statuses, global.admin.len()));
+        output::print_records(global.output, &COLUMNS, look.rows.clone());
+        look.print_problems();
+        return prefix_verdict(look.verdict());
     };
     loop {
         // A short timeout keeps an unresponsive node from delaying the refresh.
         let look = poll_nodes(global, global.timeout.min(HEALTH_POLL_TIMEOUT)).await;
-        if output::print_refresh(global.output, &COLUMNS, look.rows).is_err() {
+        if output::print_refresh(global.output, &COLUMNS, look.rows.clone()).is_err() {
             return Ok(());
         }
-        look.errors.iter().for_each(|told| eprintln!("{told}"));
-        if let Err(failure) = prefix_verdict(assess(&look.statuses, global.admin.len())) {
+        look.print_problems();
+        if let Err(failure) = prefix_verdict(look.verdict()) {
             eprintln!("{}", failure.message);
         }
         sleep(every).await;
@@ -76,7 +100,7 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
         let look = poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
-        let judged = assess(&look.statuses, global.admin.len());
+        let judged = look.verdict();
         let is_good = match &judged {
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
@@ -84,6 +108,7 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
         let is_over = Instant::now() + HEALTH_POLL_INTERVAL >= deadline;
         if is_good || is_over || !args.wait {
             output::print_record(global.output, verdict_record(&look, &judged));
+            look.print_problems();
             return match judged {
                 Err(failure) if !is_good && args.wait => Err(Failure::new(
                     Code::TimedOut,
@@ -113,27 +138,25 @@ fn verdict_record(look: &ClusterPoll, judged: &Result<(), Failure>) -> Record {
 
 async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
     let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
-    let (mut rows, mut answers, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     let told = join_all(asked).await;
+    let statuses: Vec<GetStatusResponse> = told.iter().filter_map(|(_, status)| status.clone().ok()).collect();
     // Only the leader knows how far the others lag.
-    let leader = told.iter().filter_map(|(_, status)| status.as_ref().ok()).find(|status| status.role() == NodeRole::Leader);
-    let leader = leader.cloned();
+    let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
+    let silent = told.len() - statuses.len();
+    let (mut rows, mut errors) = (Vec::new(), Vec::new());
     for (address, status) in told {
         match status {
-            Ok(status) => {
-                rows.push(describe(address, &status, leader.as_ref()));
-                answers.push(status);
-            }
+            Ok(status) => rows.push(describe(address, &status, leader)),
             Err(failure) => {
-                silent.push(format!("{address}: {}", failure.message));
-                rows.push(unreachable_row(address));
+                rows.push(unreachable_row(address, diagnosis::silent_node(&statuses, address, silent)));
+                errors.push((address.clone(), failure));
             }
         }
     }
-    ClusterPoll { rows, statuses: answers, errors: silent }
+    ClusterPoll { rows, statuses, errors }
 }
 
-const COLUMNS: [&str; 14] = [
+const COLUMNS: [&str; 16] = [
     "admin",
     "node",
     "role",
@@ -148,12 +171,15 @@ const COLUMNS: [&str; 14] = [
     "disk",
     "version",
     "cluster",
+    "drained",
+    "timing",
 ];
 
 fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatusResponse>) -> Record {
     let digest: String = status.digest.chars().take(12).collect();
     let known_to = |leader: &GetStatusResponse| leader.members.iter().find(|member| member.node_id == status.node_id).cloned();
     let lag = leader.and_then(known_to).map(|member| member.lag_entries);
+    let is_misfit = status.problems.iter().any(|problem| problem.cause == TIMING);
     vec![
         ("admin", json!(address)),
         ("node", json!(status.node_id)),
@@ -169,12 +195,15 @@ fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatus
         ("disk", json!(if status.disk_low { "low" } else { "ok" })),
         ("version", json!(status.version)),
         ("cluster", json!(status.cluster_name)),
+        ("drained", json!(status.draining)),
+        ("timing", json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" }))),
     ]
 }
 
-fn unreachable_row(address: &str) -> Record {
+fn unreachable_row(address: &str, node_id: Option<u64>) -> Record {
     let known = |column: &str| match column {
         "admin" => json!(address),
+        "node" => json!(node_id),
         "role" => json!("unreachable"),
         _ => json!(null),
     };
@@ -191,27 +220,45 @@ fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
     }
 }
 
-/// Determines the exit code of `status`: the worst condition that the responses show.
+/// Determines the exit code of `status`: the worst condition that the responses show. There
+/// is at least one.
 fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
-    if answers.is_empty() {
-        return Err(Failure::new(
-            Code::Unreachable,
-            "no node responded",
-            "check that the nodes are running, or specify others with --admin",
-        ));
+    // After `init`, a member stays uninitialised until a leader has reached it.
+    let mut waiting = answers.iter().filter(|status| status.role() == NodeRole::Uninitialized);
+    if let Some((id, cause)) = waiting.find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
+    {
+        let (message, next) =
+            explained(format!("node {id} is uninitialised, but other nodes belong to a cluster"), "", Some(cause));
+        return Err(Failure::new(Code::Unhealthy, message, next));
     }
     if let Some((message, next)) = cluster_problem(answers) {
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     let voters = voters(answers);
+    if answers.iter().all(|status| !status.hears_leader) {
+        let next = "check that a majority of voters are running and can reach each other";
+        let cause = diagnosis::cause_of_no_leader(answers, &voters);
+        let (message, next) = explained("no node is in contact with a leader".to_owned(), next, cause);
+        return Err(Failure::new(Code::Unhealthy, message, next));
+    }
     let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
-    let mut why: Vec<String> = of_voters().filter_map(unhealthy_reason).collect();
+    let mut reasons: Vec<(String, String)> = of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
     // If all voters respond, a silent address belongs to a learner or a removed node.
-    let absent = voters.len() - of_voters().count();
-    let silent = absent.min(asked - answers.len());
-    let (voters, lost, unasked) = (voters.len(), why.len() + silent, absent - silent);
-    why.extend((silent > 0).then(|| format!("no response from {silent} of {voters} voters")));
-    let (why, bring_back) = (why.join(", "), "restore or undrain those nodes, free disk space on them, or replace them");
+    let absent: Vec<u64> =
+        voters.iter().copied().filter(|voter| answers.iter().all(|status| status.node_id != *voter)).collect();
+    let silent = absent.len().min(asked - answers.len());
+    let (voters, lost, unasked) = (voters.len(), reasons.len() + silent, absent.len() - silent);
+    if silent > 0 {
+        let ids: Vec<String> = absent.iter().map(|id| format!("node {id}")).collect();
+        let ids = ids.join(if unasked == 0 { ", " } else { " or " });
+        let cause = absent.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
+        let next =
+            cause.map_or("check that those nodes run; the lines above say why they did not respond", |cause| &cause.next_step);
+        // A node that is down matters more than one that is drained or behind.
+        reasons.insert(0, (format!("no response from {silent} of {voters} voters ({ids})"), next.to_owned()));
+    }
+    let why = reasons.iter().map(|(why, _)| why.as_str()).collect::<Vec<_>>().join(", ");
+    let bring_back = reasons.first().map_or("", |(_, next)| next);
     // A majority is more than half; with exactly that many left, the next loss stops the cluster.
     let Some(to_spare) = (voters - lost).checked_sub(voters / 2 + 1) else {
         return Err(Failure::new(Code::Unhealthy, why, bring_back));
@@ -232,20 +279,42 @@ fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
     Err(Failure::new(Code::Degraded, message, next))
 }
 
-/// Returns the reason why this node is unhealthy, if it is.
-fn unhealthy_reason(status: &GetStatusResponse) -> Option<String> {
-    let why = match status {
+/// Returns the reason why this node is unhealthy, if it is, and the next step.
+fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -> Option<(String, String)> {
+    let id = status.node_id;
+    let (why, next) = match status {
         // Other nodes are in contact with a leader, so this one is partitioned from them.
-        status if !status.hears_leader => "is not in contact with a leader",
-        status if status.ledger_differs => "has diverged from the majority's ledger",
-        status if status.other_serial_key => "has a different serials.key_file from the cluster",
+        status if !status.hears_leader => {
+            let (why, next) =
+                (format!("node {id} is not in contact with a leader"), "check the network between it and the leader");
+            return Some(explained(why, next, diagnosis::cause_at(answers, id)));
+        }
+        status if status.ledger_differs => (
+            "has diverged from the majority's ledger",
+            format!("keep its data, and replace it with `stampede member replace {id}`"),
+        ),
+        status if status.other_serial_key => {
+            ("has a different serials.key_file from the cluster", Cause::SerialKey.next_step().to_owned())
+        }
         // The node exits when its disk is full.
-        status if status.disk_low => "is low on disk space",
-        status if status.draining => "is drained or shutting down",
-        status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => "is catching up",
+        status if status.disk_low => ("is low on disk space", "free space on its disk, or enlarge it".to_owned()),
+        status if status.draining => {
+            ("is drained or shutting down", format!("restart it, or return it to service with `stampede undrain {id}`"))
+        }
+        status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
+            ("is catching up", "wait for it with `stampede health --wait`".to_owned())
+        }
         _ => return None,
     };
-    Some(format!("node {} {why}", status.node_id))
+    Some((format!("node {id} {why}"), next))
+}
+
+/// Returns a symptom with its cause and the cause's next step, or with `next` if none is known.
+fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, String) {
+    match cause {
+        Some(cause) => (format!("{symptom}: {}", cause.description), cause.next_step.clone()),
+        None => (symptom, next.to_owned()),
+    }
 }
 
 /// Returns the voters according to the most up-to-date node.
@@ -256,7 +325,7 @@ pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
 
 /// Returns the voters that responded and are healthy.
 pub(crate) fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
-    let sound = answers.iter().filter(|status| unhealthy_reason(status).is_none()).map(|status| status.node_id);
+    let sound = answers.iter().filter(|status| unhealthy_reason(status, answers).is_none()).map(|status| status.node_id);
     &voters(answers) & &sound.collect()
 }
 
@@ -306,12 +375,6 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, &'static st
             low.join(", ")
         );
         return Some((message, "free space on those disks or enlarge them: orders are then accepted again automatically"));
-    }
-    if answers.iter().all(|status| !status.hears_leader) {
-        return Some((
-            "no node is in contact with a leader".to_owned(),
-            "check that a majority of voters are running and can reach each other",
-        ));
     }
     None
 }
@@ -371,7 +434,6 @@ mod tests {
             (vec![of_members(1)], 1, Some(Code::Degraded)),
             (vec![of_members(2); 2], 2, Some(Code::Degraded)),
             (vec![node(true), node(true), node(true), odd_learner], 4, Some(Code::Unhealthy)),
-            (vec![], 3, Some(Code::Unreachable)),
             (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Uninitialized), node(true), node(true)], 3, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Shutdown), node(true), node(true)], 3, Some(Code::Unhealthy)),
@@ -396,7 +458,21 @@ mod tests {
         let told = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
         assert_eq!(told.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
         let told = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
-        assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters");
+        assert_eq!(told.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
+    }
+
+    #[test]
+    fn next_step_fits_the_cause() {
+        let problems = vec![Problem { cause: "dns".into(), peer_id: 1, description: "stale".into(), next_step: "DNS".into() }];
+        for (third, next) in [
+            (GetStatusResponse { draining: true, ..node(true) }, "stampede undrain 3"),
+            (GetStatusResponse { disk_low: true, ..node(true) }, "free space"),
+            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serials.key_file"),
+            (GetStatusResponse { problems, ..node(false) }, "DNS"),
+        ] {
+            let failure = assess(&numbered(&[node(true), node(true), third]), 3).unwrap_err();
+            assert!(failure.next.contains(next), "{failure}");
+        }
     }
 
     #[test]
@@ -408,9 +484,12 @@ mod tests {
             prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
                 .map_or_else(|told| told.message, |()| String::new())
         };
-        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters; at most 1 more may be lost");
-        assert_eq!(told(5, &[1, 2, 3], 5), "degraded: no response from 2 of 5 voters; one more failure stops the cluster");
-        assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters");
+        assert_eq!(told(5, &[1, 2, 3, 4], 5), "degraded: no response from 1 of 5 voters (node 5); at most 1 more may be lost");
+        assert_eq!(
+            told(5, &[1, 2, 3], 5),
+            "degraded: no response from 2 of 5 voters (node 4, node 5); one more failure stops the cluster"
+        );
+        assert_eq!(told(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
         assert_eq!(told(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
         for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
             assert!(told(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members were not queried"), "{who}");
@@ -431,6 +510,6 @@ mod tests {
         let row = describe("a:1", &GetStatusResponse { node_id: 2, ..node(true) }, Some(&leader));
         assert_eq!(row.iter().find(|(name, _)| *name == "lag").unwrap().1, json!(7));
         assert!(row.iter().map(|(name, _)| *name).eq(COLUMNS));
-        assert!(unreachable_row("a:1").iter().map(|(name, _)| *name).eq(COLUMNS));
+        assert!(unreachable_row("a:1", None).iter().map(|(name, _)| *name).eq(COLUMNS));
     }
 }

@@ -1,0 +1,101 @@
+//! Sources of a running node's metrics, and of the parts of its status that this layer knows.
+
+use std::sync::Arc;
+
+use tokio::runtime::Handle;
+
+use super::RunningNode;
+use crate::clock;
+use crate::consensus::NodeStatus;
+use crate::counters::Histogram;
+use crate::domain::LedgerView as _;
+use crate::operations::config::{Config, MemberAddresses};
+use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes};
+use crate::operations::peer_watch::SharedFindings;
+use crate::operations::status_watcher::StatusWatcher;
+use crate::proto::admin::{AdminAddress, GetStatusResponse};
+use crate::storage::{LedgerStore as _, StorageError};
+use crate::transport::gateways::WebhookMetrics;
+use crate::transport::{CallMetrics, ClusterNode};
+
+impl Observed for ClusterNode {
+    fn status(&self) -> NodeStatus {
+        self.status()
+    }
+
+    fn counters(&self) -> &crate::consensus::Metrics {
+        self.metrics()
+    }
+
+    fn unheard_voters(&self) -> usize {
+        self.unheard_voters()
+    }
+
+    fn ledger(&self) -> Result<LedgerStats, StorageError> {
+        let view = self.ledger().view();
+        let oldest = view.refunds_due(None, 1)?.first().map(|refund| refund.due_at);
+        Ok(LedgerStats {
+            totals: view.totals()?,
+            series: view.all_series()?,
+            refunds_due: *view.refunds_due_by_reason(),
+            oldest_refund_due_at: oldest,
+        })
+    }
+}
+
+/// Collects the sources of `/metrics`.
+pub(super) fn node_metrics(
+    config: &Config,
+    running: &RunningNode,
+    calls: Arc<CallMetrics>,
+    notices: Arc<WebhookMetrics>,
+    features: String,
+    clients: &Handle,
+) -> Metrics<ClusterNode> {
+    let node_id = running.data.identity().node_id;
+    let others = config.cluster.members.iter().map(|member| member.id).filter(|id| *id != node_id);
+    let data = running.data.clone();
+    let node_name = if config.node.name.is_empty() { format!("node-{node_id}") } else { config.node.name.clone() };
+    Metrics {
+        observed: running.node.clone(),
+        names: Box::new(move || {
+            let identity = data.identity();
+            NodeLabels {
+                node_id: identity.node_id.to_string(),
+                node_name: node_name.clone(),
+                cluster_id: identity.cluster_id,
+                cluster_name: identity.cluster_name,
+            }
+        }),
+        calls,
+        notices,
+        peers: running.peers.figures(),
+        runtimes: Runtimes::new(&Handle::current(), clients),
+        log_times: running.log.times(),
+        figures: Arc::default(),
+        findings: Arc::default(),
+        scrape_us: Histogram::default(),
+        lifecycle: running.lifecycle.clone(),
+        seen: Arc::new(StatusWatcher::new(others)),
+        disk_floor_bytes: config.node.disk_floor.bytes(),
+        started_at_ms: clock::unix_ms(),
+        features,
+        on_storage_error: running.on_storage_error(),
+    }
+}
+
+/// Returns a function that adds the peer watch's findings and the configured admin addresses to a
+/// status.
+pub(super) fn complete_status(
+    config: &Config,
+    findings: SharedFindings,
+) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
+    let address = |member: &MemberAddresses| Some(AdminAddress { node_id: member.id, address: member.admin.clone()? });
+    let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
+    move |status| {
+        let findings = findings.lock().clone();
+        let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
+        let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
+        GetStatusResponse { problems: findings.problems, admin_addresses: addresses.clone(), round_trip_us, ..status }
+    }
+}

@@ -1,0 +1,64 @@
+//! Probe of one peer: measures the round trip, or finds out why the peer cannot be used.
+//!
+//! It calls `Identify`, which needs neither a disk nor a leader, on a connection of its own. So it
+//! still works when the delay is too long for any heartbeat or vote.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::fault::{Cause, Fault};
+use super::identity::NOT_CONFIGURED;
+use super::{ClusterIdentity, GrpcPeerLink};
+use crate::limits;
+use crate::proto::raft::IdentifyResponse;
+
+pub struct PeerProbe {
+    link: GrpcPeerLink,
+    identity: ClusterIdentity,
+    /// The address that is called.
+    pub address: String,
+    paused_until: Option<Instant>,
+}
+
+/// Result of one probe. It has neither part if the peer declines probes.
+#[derive(Debug, Default)]
+pub struct Probed {
+    pub round_trip: Option<Duration>,
+    pub fault: Option<Fault>,
+}
+
+impl PeerProbe {
+    pub(super) fn new(link: GrpcPeerLink, identity: ClusterIdentity, address: &str) -> Self {
+        Self { link, identity, address: address.to_owned(), paused_until: None }
+    }
+
+    pub async fn run(&mut self) -> Probed {
+        let begun = Instant::now();
+        if self.paused_until.is_some_and(|until| begun < until) {
+            return Probed::default();
+        }
+        match self.link.identify_or_fault(limits::PEER_PROBE_TIMEOUT).await {
+            Ok(peer) => Probed { round_trip: Some(begun.elapsed()), fault: self.fault_in(&peer) },
+            // Release 0.1.0 identifies itself only to configured members, and logs each refusal.
+            Err(fault) if fault.to_string().contains(NOT_CONFIGURED) => {
+                self.paused_until = Some(begun + limits::PEER_PROBE_DECLINED_PAUSE);
+                Probed::default()
+            }
+            Err(fault) => Probed { round_trip: None, fault: Some(fault) },
+        }
+    }
+
+    fn fault_in(&self, peer: &IdentifyResponse) -> Option<Fault> {
+        let IdentifyResponse { cluster_id, cluster_name, .. } = peer;
+        if *cluster_id == self.identity.data().identity().cluster_id {
+            let differs = self.identity.has_other_serial_key(&peer.serial_key_check);
+            return differs.then(|| Fault::new(Cause::SerialKey, "the two have different serial keys"));
+        }
+        self.link.reconnect();
+        Some(match cluster_id.as_str() {
+            "" => Fault::new(Cause::NoCluster, "its data directory belongs to no cluster"),
+            _ => Fault::new(Cause::WrongPeer, format!("the node there belongs to cluster {cluster_id} ({cluster_name})")),
+        })
+    }
+}

@@ -1,0 +1,33 @@
+//! Filter for log messages that retries would repeat many times a second.
+
+use std::collections::HashMap;
+use std::time::Instant;
+
+use crate::limits::{LOG_REPEAT_INTERVAL, LOG_REPEATS_REMEMBERED_MAX};
+
+/// Remembers several messages, because those of different peers alternate.
+#[derive(Debug, Default)]
+pub(super) struct Repeats(HashMap<String, Instant>);
+
+impl Repeats {
+    /// Returns true if `message` should be logged now.
+    pub(super) fn is_new(&mut self, message: &str) -> bool {
+        self.0.retain(|_, logged| logged.elapsed() < LOG_REPEAT_INTERVAL);
+        let is_new = self.0.len() < LOG_REPEATS_REMEMBERED_MAX && !self.0.contains_key(message);
+        if is_new {
+            self.0.insert(message.to_owned(), Instant::now());
+        }
+        is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn alternating_messages_are_each_logged_once() {
+        let mut repeats = Repeats::default();
+        assert_eq!(["a", "b", "a", "b"].map(|message| repeats.is_new(message)), [true, true, false, false]);
+    }
+}

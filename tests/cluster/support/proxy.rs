@@ -1,0 +1,67 @@
+//! TCP proxy on loopback that delays bytes. Like a host name, it can be pointed at another node
+//! without affecting open connections.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Runtime;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
+
+pub(crate) struct Proxy {
+    pub(crate) address: String,
+    target: Arc<Mutex<String>>,
+    /// Dropping it closes the listener and every connection.
+    _runtime: Runtime,
+}
+
+impl Proxy {
+    pub(crate) fn start(target: String, round_trip: Duration) -> Self {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+        let (address, target) = (listener.local_addr().unwrap().to_string(), Arc::new(Mutex::new(target)));
+        let current = target.clone();
+        runtime.spawn(async move {
+            while let Ok((caller, _)) = listener.accept().await {
+                let target = current.lock().clone();
+                let Ok(node) = TcpStream::connect(target).await else { continue };
+                let [(from_caller, to_caller), (from_node, to_node)] = [caller, node].map(|stream| {
+                    stream.set_nodelay(true).unwrap();
+                    stream.into_split()
+                });
+                forward(from_caller, to_node, round_trip / 2);
+                forward(from_node, to_caller, round_trip / 2);
+            }
+        });
+        Self { address, target, _runtime: runtime }
+    }
+
+    pub(crate) fn point_at(&self, target: String) {
+        *self.target.lock() = target;
+    }
+}
+
+/// Reads on while earlier bytes wait, so that delays do not add up.
+fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) {
+    let (queue, mut queued) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        let mut buffer = vec![0; 64 * 1024];
+        while let Ok(read @ 1..) = from.read(&mut buffer).await {
+            if queue.send((Instant::now() + delay, buffer[..read].to_vec())).is_err() {
+                return;
+            }
+        }
+    });
+    tokio::spawn(async move {
+        while let Some((due, bytes)) = queued.recv().await {
+            sleep_until(due).await;
+            if to.write_all(&bytes).await.is_err() {
+                return;
+            }
+        }
+    });
+}
