@@ -217,7 +217,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         let (leader, term) = leadership.current().ok_or(RoundError::NotLeader)?;
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.get(leader, &member);
-        let asked = link.read_index(ReadIndexRequest {}, limits::READ_INDEX_TIMEOUT);
+        let heartbeat = std::time::Duration::from_millis(self.raft.config().heartbeat_interval);
+        let asked = link.read_index(ReadIndexRequest {}, limits::scaled_timeout(limits::READ_INDEX_TIMEOUT, heartbeat));
         // A paused leader does not respond, so the election that replaces it ends the wait.
         let response = match TypeConfig::<RT>::select2(asked, leadership.wait_until_lost(leader, term)).await {
             Select2::First(response) => response,

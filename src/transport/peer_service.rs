@@ -61,6 +61,10 @@ impl Peers {
     async fn admit_joiner(&self, request: AdmitRequest, within: Duration) -> Result<AdmitResponse, Failure> {
         let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
         let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
+        // Only the leader decides, so that a follower with the wrong key refuses no one.
+        if self.identity.has_other_serial_key(&request.serial_key_check) && self.node.status().leads() {
+            return Err(Failure::new(Reason::OtherSerialKey, "the joining node has a different serial key from the leader"));
+        }
         let AdmitRequest { secret, peer_address, client_address, .. } = request;
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
         let result = match self.node.admit(token, &secret, joiner, addresses, within).await {
@@ -120,7 +124,8 @@ impl PeerService for Peers {
                 // A term above 0 counts too: a vote is granted only after some member has started
                 // the log.
                 let made = status.initialized || status.term > 0;
-                Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made }))
+                let serial_key_check = self.identity.serial_key_check.clone();
+                Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made, serial_key_check }))
             })
             .await
     }

@@ -50,7 +50,7 @@ where
             if is_drained.load(Ordering::Relaxed)
                 && let Some(to) = self.pick_transfer_target(&self.status(), |member| self.would_keep_leadership(member))
             {
-                match self.transfer_leader(Some(to), limits::TRANSFER_ATTEMPT_TIMEOUT).await {
+                match self.transfer_leader(Some(to), self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT)).await {
                     Ok(leader) => tracing::info!(event = "leadership_handed_over", leader, "leadership transferred"),
                     Err(error) => tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed"),
                 }

@@ -264,7 +264,7 @@ where
             ));
         };
         let within = deadline.saturating_duration_since(TypeConfig::<RT>::now());
-        match self.transfer_leader(Some(to), within.min(limits::TRANSFER_ATTEMPT_TIMEOUT)).await {
+        match self.transfer_leader(Some(to), within.min(self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT))).await {
             Ok(leader) => MemberError::NotLeader { leader: Some(leader) },
             Err(crate::consensus::api::TransferError::Stopped(reason)) => MemberError::Stopped(reason),
             // The membership is unchanged, but the leader may have changed.

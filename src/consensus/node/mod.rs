@@ -153,7 +153,9 @@ where
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
         let time = Arc::new(ClusterClock::new(clock));
         let heard = Arc::new(PeerHealth::new(time.clone()));
-        let network = NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone() };
+        let append_timeout = settings.scaled(limits::APPEND_TIMEOUT);
+        let network =
+            NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone(), append_timeout };
         let raft = Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine).await;
         let raft = raft.map_err(|fatal| match log.failure().get() {
             Some(error) => StartError::Storage(error),

@@ -83,6 +83,7 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(crate) links: Arc<Links<P>>,
     pub(crate) failure: FirstFailure,
     pub(crate) heard: Arc<PeerHealth<RT>>,
+    pub(crate) append_timeout: Duration,
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
@@ -96,7 +97,7 @@ impl<RT: AsyncRuntime, P: Peers> RaftNetworkFactory<TypeConfig<RT>> for NetworkF
     type Network = Network<RT, P::Link>;
 
     async fn new_client(&mut self, target: u64, node: &Member) -> Self::Network {
-        self.network(target, node, Some(limits::APPEND_TIMEOUT))
+        self.network(target, node, Some(self.append_timeout))
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Member) -> Self::Network {

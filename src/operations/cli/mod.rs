@@ -1,6 +1,7 @@
 //! Command-line interface of `stampede`. Data goes to standard output and messages to standard
 //! error. Exit codes are stable, and every error suggests a next step.
 
+mod addresses;
 mod audit;
 mod check;
 mod cluster;
@@ -38,6 +39,7 @@ use clap::{Args, Parser, Subcommand};
 
 use self::connection::Servers;
 use self::output::Format;
+use super::config::input;
 use super::exit::{self, Code, Failure};
 
 /// Summary for `--help` and the manual page. `docs/cli.md` has the details.
@@ -81,8 +83,8 @@ struct Global {
         long,
         global = true,
         value_name = "HOST:PORT",
-        env = "STAMPEDE_SERVER",
-        default_value = "127.0.0.1:7700",
+        env = addresses::SERVER.variable,
+        default_value = addresses::SERVER.default,
         value_delimiter = ','
     )]
     server: Vec<String>,
@@ -91,16 +93,16 @@ struct Global {
         long,
         global = true,
         value_name = "HOST:PORT",
-        env = "STAMPEDE_ADMIN",
-        default_value = "127.0.0.1:7703",
+        env = addresses::ADMIN.variable,
+        default_value = addresses::ADMIN.default,
         value_delimiter = ','
     )]
     admin: Vec<String>,
     /// Time limit for the whole command, including retries
-    #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = humantime::parse_duration)]
+    #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = input::duration)]
     timeout: Duration,
     /// Output format
-    #[arg(short, long, global = true, value_name = "FORMAT", value_enum, default_value_t = Format::Table)]
+    #[arg(short, long, global = true, value_name = "FORMAT", value_enum, ignore_case = true, default_value_t = Format::Table)]
     output: Format,
 }
 
@@ -212,7 +214,8 @@ pub fn run() -> ExitCode {
 }
 
 fn dispatch(cli: Cli) -> Result<(), Failure> {
-    let global = cli.global;
+    let (server, admin) = (addresses::SERVER.resolve(&cli.global.server)?, addresses::ADMIN.resolve(&cli.global.admin)?);
+    let global = Global { server, admin, ..cli.global };
     match cli.command {
         Command::Node(args) => node::run(&args),
         Command::Demo(args) => block_on(demo::run(&args)),

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use crate::domain::{Command, Outcome};
+use crate::proto::admin::GetStatusResponse;
 use crate::proto::storage::MemberNode;
 use crate::proto::v1;
 use crate::transport::errors::{Failure, Reason};
@@ -44,6 +45,7 @@ pub struct Admin {
     stop: watch::Receiver<bool>,
     lists: Paginator,
     started: Instant,
+    complete_status: Box<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
 }
 
 impl Admin {
@@ -57,7 +59,25 @@ impl Admin {
         stop: watch::Receiver<bool>,
     ) -> Self {
         let (exports, watches) = (ResponseStreamLimiter::exports(stop.clone()), ResponseStreamLimiter::watches(stop.clone()));
-        Self { handler, identity, members, calls, exports, watches, stop, lists: Paginator::default(), started }
+        let complete_status = Box::new(|status| status);
+        Self {
+            handler,
+            identity,
+            members,
+            calls,
+            exports,
+            watches,
+            stop,
+            lists: Paginator::default(),
+            started,
+            complete_status,
+        }
+    }
+
+    /// Lets the layer above add what only it knows to each status.
+    #[must_use]
+    pub fn completing_status(self, with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static) -> Self {
+        Self { complete_status: Box::new(with), ..self }
     }
 
     /// Creates the `MemberService` of the same port.

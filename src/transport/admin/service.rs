@@ -38,7 +38,8 @@ impl AdminService for Admin {
         self.calls
             .get_status
             .count(async {
-                Ok(Response::new(status::status(&self.handler, &self.identity.data().identity(), self.started).await))
+                let status = status::status(&self.handler, &self.identity.data().identity(), self.started).await;
+                Ok(Response::new((self.complete_status)(status)))
             })
             .await
     }

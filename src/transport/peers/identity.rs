@@ -9,6 +9,8 @@ use tonic::Status;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic_types::StatusExt;
 
+use super::repeats::Repeats;
+use crate::domain::KeyCheck;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, LedgerMeta, StorageError};
 use crate::transport::errors::{ERROR_DOMAIN, Failure, Reason};
@@ -29,8 +31,10 @@ pub struct ClusterIdentity {
     peer_address: Arc<str>,
     /// Set when a member has permanently rejected this node.
     banned: watch::Sender<Option<Ban>>,
-    /// The last refusal that was logged. Peers retry many times a second, so repeats are skipped.
-    logged: Arc<Mutex<String>>,
+    /// Refusals that were logged. Peers retry many times a second, so repeats are skipped.
+    logged: Arc<Mutex<Repeats>>,
+    /// Check value of this node's serial key, or empty if it is unknown.
+    pub(crate) serial_key_check: bytes::Bytes,
 }
 
 /// Permanent rejection by another member, which this node cannot repair by itself.
@@ -67,6 +71,10 @@ impl Cluster {
 
 /// Part of the error for a caller that has this node's id. Other nodes match on this text.
 pub(super) const IS_THIS_NODE: &str = "which is this node";
+/// Parts of other errors that nodes match on.
+pub(super) const REACHED_ANOTHER_NODE: &str = "at the address of node";
+pub(super) const BELONGS_TO_NO_CLUSTER: &str = "belongs to no cluster";
+pub(super) const NOT_CONFIGURED: &str = "is not a member in this node's configuration";
 
 fn put(metadata: &mut MetadataMap, key: &'static str, value: &str) {
     // Ids and names are validated as ASCII. Anything else is omitted, and the peer refuses the
@@ -91,7 +99,14 @@ impl ClusterIdentity {
     #[must_use]
     pub fn new(data: Arc<DataDir>, members: impl IntoIterator<Item = u64>) -> Self {
         let (members, peer_address) = (members.into_iter().collect(), Arc::from(""));
-        Self { data, members, peer_address, banned: watch::Sender::new(None), logged: Arc::default() }
+        Self {
+            data,
+            members,
+            peer_address,
+            banned: watch::Sender::new(None),
+            logged: Arc::default(),
+            serial_key_check: bytes::Bytes::new(),
+        }
     }
 
     /// Sends this node's peer address with every call, so that peers can detect a copy of its disk
@@ -99,6 +114,17 @@ impl ClusterIdentity {
     #[must_use]
     pub fn reached_at(self, peer_address: &str) -> Self {
         Self { peer_address: peer_address.into(), ..self }
+    }
+
+    /// Lets `init` and joins compare serial keys.
+    #[must_use]
+    pub fn with_serial_key(self, check: KeyCheck) -> Self {
+        Self { serial_key_check: check.to_vec().into(), ..self }
+    }
+
+    /// Whether a peer's check value shows another serial key. Release 0.1.0 sends none.
+    pub(crate) fn has_other_serial_key(&self, check: &[u8]) -> bool {
+        !check.is_empty() && !self.serial_key_check.is_empty() && self.serial_key_check != check
     }
 
     /// Completes when a member reports that this node can never take part again.
@@ -141,17 +167,18 @@ impl ClusterIdentity {
         }
     }
 
-    /// Returns this node's identity to a member that wants to join it to a cluster. Applies the
-    /// checks of `join`, except those on the cluster.
+    /// Returns this node's identity to a node of its cluster, or to a configured member that wants
+    /// to join it to one.
     ///
     /// # Errors
     /// `OTHER_CLUSTER` or `PEER_REFUSED`.
     pub(crate) fn identify(&self, metadata: &MetadataMap) -> Result<NodeIdentity, Failure> {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
+        let is_of_cluster = !ours.cluster_id.is_empty() && caller.cluster_id == ours.cluster_id;
         let admitted = check_not_self(&caller, &ours)
             .and_then(|()| check_recipient(&caller, &ours))
-            .and_then(|()| self.check_configured(&caller));
+            .and_then(|()| if is_of_cluster { Ok(()) } else { self.check_configured(&caller) });
         admitted.inspect_err(|failure| self.log(failure)).map(|()| ours)
     }
 
@@ -159,7 +186,7 @@ impl ClusterIdentity {
         if self.members.contains(&caller.node_id) {
             return Ok(());
         }
-        let message = format!("node {} is not a member in this node's configuration", caller.node_id);
+        let message = format!("node {} {NOT_CONFIGURED}", caller.node_id);
         Err(Failure::new(Reason::OtherCluster, message))
     }
 
@@ -206,9 +233,7 @@ impl ClusterIdentity {
     }
 
     fn log(&self, failure: &Failure) {
-        let mut logged = self.logged.lock();
-        if *logged != failure.message {
-            logged.clone_from(&failure.message);
+        if self.logged.lock().is_new(&failure.message) {
             tracing::warn!(event = "peer_refused", "{}", failure.message);
         }
     }
@@ -256,7 +281,10 @@ fn check_caller(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure>
 }
 
 fn check_not_self(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
-    if caller.node_id != ours.node_id {
+    // A call that was meant for another node, or comes from another cluster, shows a stale address
+    // and not a copied disk. The other checks refuse it.
+    let is_foreign = !caller.cluster_id.is_empty() && !ours.cluster_id.is_empty() && caller.cluster_id != ours.cluster_id;
+    if caller.node_id != ours.node_id || caller.to_node_id != ours.node_id || is_foreign {
         return Ok(());
     }
     let message = format!("the caller claims to be node {}, {IS_THIS_NODE}: one of the two disks is a copy", ours.node_id);
@@ -268,7 +296,7 @@ fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failu
         return Ok(());
     }
     let message = format!(
-        "node {} called node {} at the address of node {}: a response would be attributed to the wrong node",
+        "node {} called node {} {REACHED_ANOTHER_NODE} {}: the address or its DNS record is out of date",
         caller.node_id, caller.to_node_id, ours.node_id
     );
     Err(Failure::new(Reason::PeerRefused, message))
@@ -279,8 +307,7 @@ fn check_membership(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta
     let membership = known.membership.as_ref();
     if known.cluster.was_removed(caller.node_id, membership) {
         let message = format!(
-            "node {} was removed from cluster {} ({}), and its id is never reused: empty its data directory, create a token \
-             with `stampede member add`, and start it with `stampede node --join TOKEN`",
+            "node {} was removed from cluster {} ({}), and its id is never reused",
             caller.node_id, ours.cluster_id, ours.cluster_name
         );
         return Err(Failure::new(Reason::MemberRemoved, message));
@@ -299,15 +326,14 @@ fn check_membership(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta
 /// Error message for a node that is a member at `known` but claims to be at `claimed`.
 pub(super) fn disk_copied_message(node_id: u64, known: &str, claimed: &str) -> String {
     format!(
-        "node {node_id} is a member at {known}, not at {claimed}: this disk is a copy of that node's, and two nodes with one id \
-         could vote twice: stop this one; to add a node, empty its data directory, create a token with `stampede member add`, \
-         and start it with `stampede node --join TOKEN`"
+        "node {node_id} is a member at {known}, not at {claimed}, and two nodes with one id could vote twice: if this is node \
+         {node_id}, configure {known} as its peer address again; otherwise this disk is a copy of that node's"
     )
 }
 
 fn no_cluster_failure(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
     let message = format!(
-        "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was emptied, or it was not running \
+        "node {} of cluster {} ({}) called, but this node {} {BELONGS_TO_NO_CLUSTER}: its disk was emptied, or it was not running \
          when the cluster was created; it must not vote under an id that may have voted before: run `stampede member replace \
          {} --with HOST:PORT` with its peer address to create a token for a new member, then start it with `stampede node \
          --join TOKEN` and without node.id",

@@ -57,6 +57,14 @@ async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u6
         let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
         return Err(Failure::new(Reason::AlreadyInitialized, message));
     }
+    if identity.has_other_serial_key(&response.serial_key_check) {
+        let me = identity.data().identity().node_id;
+        let message = format!(
+            "member {node_id} at {peer_address} has a different serial key from member {me}: give every node the same \
+             serials.key_file, and restart those that had another"
+        );
+        return Err(Failure::new(Reason::MembersInvalid, message));
+    }
     Ok((*node_id, cluster))
 }
 
@@ -105,7 +113,7 @@ fn failure_message(member: &MemberNode, error: LinkError) -> String {
     match error {
         LinkError::Refused(why) => format!("member {node_id} at {peer_address} refused to join: {why}"),
         LinkError::Unreachable(why) | LinkError::NoAnswer(why) => {
-            format!("member {node_id} at {peer_address} does not respond ({why}): start every member, then run init again")
+            format!("member {node_id} at {peer_address} does not respond ({why}), and init needs every member")
         }
     }
 }

@@ -7,16 +7,22 @@
 //! node must not respond for two.
 
 pub mod client;
+mod connection;
 pub mod contact;
+mod fault;
 mod identity;
 mod join;
 mod metrics;
+mod probe;
+mod repeats;
 pub mod token;
 
 pub use client::{DialOverrides, GrpcPeerLink, GrpcPeers};
+pub use fault::{Cause, Fault};
 pub use identity::{Ban, ClusterIdentity};
 pub(super) use join::{choose_cluster, join_members};
 pub use metrics::PeerMetrics;
+pub use probe::{PeerProbe, Probed};
 
 #[doc(hidden)]
 pub use crate::aliases::transport_peers::*;

@@ -159,7 +159,8 @@ where
         let (node_id, link) = (*node_id, node.inner.links.get(*node_id, member));
         async move {
             // A member that lags, is down or runs an older version is skipped in this round.
-            let told = link.digest(DigestRequest { log_index }, limits::DIGEST_TIMEOUT).await.ok()?;
+            let told =
+                link.digest(DigestRequest { log_index }, node.inner.settings.scaled(limits::DIGEST_TIMEOUT)).await.ok()?;
             let digest = <[u8; 32]>::try_from(told.digest.as_ref()).ok()?;
             Some((node_id, StateDigest::from_bytes(digest)))
         }
