@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use rocksdb::{BlockBasedOptions, Cache, DB, DBCompressionType, DBRecoveryMode, IteratorMode, Options};
 
+use super::recovery;
 use crate::limits;
 use crate::storage::codec::corrupt;
 use crate::storage::files::{
@@ -39,6 +40,7 @@ impl Generation {
         let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Self::create(ledger_dir) };
         let text = String::from_utf8_lossy(&bytes);
         let number = text.trim_end().parse().map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))?;
+        recovery::cut_wal_at_first_gap(&Self::existing_path(ledger_dir, number)?, ledger_dir, options())?;
         let named = Self::open(ledger_dir, number)?;
         remove_others(ledger_dir, number)?;
         Ok(named)
@@ -71,11 +73,16 @@ impl Generation {
     /// Opens an existing generation. It never creates one, because an empty database here would be
     /// a ledger that lost all its data.
     pub(super) fn open(ledger_dir: &Path, number: u64) -> Result<Self, StorageError> {
-        let what = Self::path(ledger_dir, number).join(CURRENT);
-        if !what.is_file() {
-            return Err(corrupt("ledger", format_args!("{} is missing", what.display())));
-        }
+        Self::existing_path(ledger_dir, number)?;
         Self::open_with(ledger_dir, number, false)
+    }
+
+    fn existing_path(ledger_dir: &Path, number: u64) -> Result<PathBuf, StorageError> {
+        let dir = Self::path(ledger_dir, number);
+        if !dir.join(CURRENT).is_file() {
+            return Err(corrupt("ledger", format_args!("{} is missing", dir.join(CURRENT).display())));
+        }
+        Ok(dir)
     }
 
     fn open_with(ledger_dir: &Path, number: u64, create: bool) -> Result<Self, StorageError> {
