@@ -9,6 +9,9 @@ use std::time::Duration;
 pub const LOG_QUEUE_WRITES_MAX: usize = 8_192;
 /// Approximate size of one group commit. It keeps the wait of the group's first write short.
 pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// The longest damaged end of the log that counts as one torn write: a full group commit, and a
+/// last append of the same size. Anything longer is corruption.
+pub const LOG_TORN_BYTES_MAX: usize = 2 * LOG_GROUP_BYTES_MAX;
 /// Size and number of the log's memtables.
 pub const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
 pub const LOG_WRITE_BUFFERS: i32 = 3;
@@ -85,7 +88,7 @@ pub const SNAPSHOTS_KEPT: usize = 2;
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.
 pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
-/// Files of a snapshot that are open while its digest is verified. This is RocksDB's minimum.
+/// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 128 MiB each, this is far more than any ledger needs.
 pub const SNAPSHOT_FILES_MAX: usize = 10_000;

@@ -5,16 +5,7 @@
 //! queue order. After a failure it writes nothing more, because a failed sync leaves the disk in an
 //! unknown state. Every later write gets the same error.
 //!
-//! The recovery mode is `TolerateCorruptedTailRecords`. A record that a power cut tore at the end
-//! of the write-ahead log was never synced or acknowledged, so it may be dropped. A bad checksum
-//! before the end is corruption of acknowledged data, and the log fails to open rather than lose
-//! it. The same holds for a closed and synced write-ahead log that is now short or missing, because
-//! RocksDB's manifest tracks each one.
-//!
-//! Two faults are indistinguishable from a torn tail: truncation of the newest write-ahead log by
-//! something other than a power cut, and corruption of a record's length field in its last 32 KiB.
-//! The node then loses acknowledged entries. Replicas are compared by digest, and a disk that does
-//! this must be replaced.
+//! At start-up, `recovery` decides whether a bad end of the write-ahead log may be dropped.
 //!
 //! `SaveCommitted` does not request a sync of its own. The committed position only grows, so a
 //! stale one is still correct: after a power cut the node replays less at start-up and learns the
@@ -23,6 +14,8 @@
 //!
 //! Entries that are queued but not yet written cannot be read here. Consensus keeps them in memory.
 
+mod recovery;
+mod repair;
 pub(super) mod sweeper;
 
 use std::ops::Range;
@@ -51,6 +44,9 @@ use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
 use sweeper::Sweeper;
+
+pub use recovery::LAST_WRITE;
+pub use repair::{DamagedWrite, LogRepair};
 
 #[doc(hidden)]
 pub use crate::aliases::storage_log::*;
@@ -104,6 +100,7 @@ impl RocksLog {
     }
 
     fn open_with(options: &Options, dir: &Path) -> Result<Self, StorageError> {
+        recovery::check(dir)?;
         let db = Arc::new(DB::open(options, dir).map_err(rocks("open the log"))?);
         let state = read_state(&db)?;
         let (queue, jobs) = sync_channel(limits::LOG_QUEUE_WRITES_MAX);
