@@ -48,6 +48,8 @@ struct Tail {
     start: u64,
     /// Total size of `entries`.
     bytes: usize,
+    /// Synced entries beyond this number are evicted.
+    entries_max: usize,
     /// Number of appends so far, which is also the sequence number of the next one.
     appends: u64,
     /// Appends with a lower sequence number are on disk.
@@ -81,7 +83,7 @@ impl Tail {
 
     /// Evicts the oldest entries down to the limits, but never an entry that is not yet synced.
     fn evict(&mut self) {
-        while self.entries.len() > limits::LOG_TAIL_ENTRIES_MAX || self.bytes > limits::LOG_TAIL_BYTES_MAX {
+        while self.entries.len() > self.entries_max || self.bytes > limits::LOG_TAIL_BYTES_MAX {
             match self.entries.front() {
                 Some(first) if first.append < self.appends_synced => self.drop_first(),
                 _ => return,
@@ -91,6 +93,9 @@ impl Tail {
 
     fn truncate_after(&mut self, after: Option<LogId>) {
         let next = after.map_or(0, |after| after.index + 1);
+        if next > self.next_index() {
+            return;
+        }
         while self.next_index() > next {
             match self.entries.pop_back() {
                 Some(dropped) => self.bytes -= dropped.bytes,
@@ -138,6 +143,7 @@ impl<L: LogStore> RaftLog<L> {
             entries: VecDeque::new(),
             start: last.map_or(0, |last| last.index + 1),
             bytes: 0,
+            entries_max: limits::LOG_TAIL_ENTRIES_MAX,
             appends: 0,
             appends_synced: 0,
             truncations: 0,
@@ -148,6 +154,13 @@ impl<L: LogStore> RaftLog<L> {
             committed_is_queued: true,
         };
         Ok((Self { store, tail: Arc::new(Mutex::new(tail)), order: Arc::default(), failure: FirstFailure::default() }, state))
+    }
+
+    /// Evicts each entry as soon as it is synced.
+    #[cfg(test)]
+    pub(super) fn without_cache(self) -> Self {
+        self.tail().entries_max = 0;
+        self
     }
 
     fn tail(&self) -> MutexGuard<'_, Tail> {
@@ -245,12 +258,20 @@ impl<L: LogStore> RaftLog<L> {
         Ok(entries)
     }
 
-    /// Reads all entries of `range` that the log has.
+    /// Reads all entries of `range` that the log has. Purged entries are left out.
     async fn read_all(&self, range: Range<u64>) -> Result<Vec<Entry>, StorageError> {
         let mut entries: Vec<Entry> = Vec::new();
-        let mut next = range.start;
+        let mut next = range.start.max(self.first_index());
         while next < range.end {
-            let some = self.read_some(next..range.end, usize::MAX).await?;
+            let some = match self.read_some(next..range.end, usize::MAX).await {
+                // A purge overtook the read. Start again after it, so that the result has no gap.
+                Err(_) if next < self.first_index() => {
+                    entries.clear();
+                    next = self.first_index();
+                    continue;
+                }
+                result => result?,
+            };
             if some.is_empty() {
                 break;
             }
@@ -302,8 +323,10 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
     /// Reads the entries for one replication message.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         match self.read_some(start..end, limits::APPEND_BYTES_MAX).await {
-            // After a concurrent purge, openraft sends an empty heartbeat and then a snapshot.
-            // Entries may be missing only here; apply would silently skip a gap.
+            // openraft never purges what a live replication task needs, but it does not wait for a
+            // closed one, which may still ask. The trait allows no empty result, yet openraft
+            // treats one as a heartbeat, and no other answer is safe: an error would stop a healthy
+            // node, and later entries would be sent as if they followed `start - 1`.
             Err(_) if start < self.first_index() => Ok(Vec::new()),
             result => result.map_err(|error| self.failure.record(error)),
         }
@@ -337,6 +360,8 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
                     let mut ready = some.into_iter();
                     match ready.next() {
                         Some(entry) => Some((Ok(entry), Some((log, ready, rest)))),
+                        // The range may extend past the end of the log.
+                        None if log.tail().committed.is_none_or(|committed| committed.index < rest.start) => None,
                         // Committed entries are never truncated. Ending the stream here would look
                         // as if everything had been applied.
                         None => {
@@ -508,6 +533,9 @@ mod tests {
     #[tokio::test]
     async fn apply_fails_on_missing_entries() {
         let mut log = filled(&MemoryLog::default()).await;
+        // openraft saves the commit position before it applies.
+        let committed = Some(log_id(1, ENTRIES));
+        RaftLogStorage::<TypeConfig<TokioRuntime>>::save_committed(&mut log, committed).await.expect("nothing fails here");
         let applied = streamed(&mut log, ENTRIES - 1..ENTRIES + 5).await;
         assert!(matches!(applied.as_slice(), [Ok(last), Err(_)] if *last == ENTRIES - 1), "{applied:?}");
     }
