@@ -8,6 +8,7 @@
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/
+//! repairs/    copies of what `stampede repair log` cut; the node never reads them
 //! ```
 //! A directory belongs to one node id permanently, and to one cluster once it is initialised. A
 //! wiped directory is a new node. It must not reuse its old id, because it has forgotten its votes.
@@ -277,7 +278,7 @@ pub fn check_no_gap(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageEr
     Err(StorageError::Unusable(message))
 }
 
-fn lock(path: &Path) -> Result<File, StorageError> {
+pub(super) fn lock(path: &Path) -> Result<File, StorageError> {
     let file = OpenOptions::new().create(true).truncate(false).write(true).open(path.join("LOCK")).map_err(io("open LOCK"))?;
     match file.try_lock() {
         Ok(()) => Ok(file),

@@ -24,6 +24,7 @@ pub mod keys;
 pub mod ledger;
 pub mod log;
 mod stats;
+mod wal;
 
 use std::future::Future;
 use std::ops::Range;

@@ -22,6 +22,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use super::first_failure::FirstFailure;
+use super::log_tail::{Tail, TailEntry};
 use crate::consensus::types::wire;
 use crate::consensus::types::{Entry, LogId, TypeConfig, Vote};
 use crate::limits;
@@ -39,97 +40,6 @@ pub(crate) struct RaftLog<L> {
 impl<L: Clone> Clone for RaftLog<L> {
     fn clone(&self) -> Self {
         Self { store: self.store.clone(), tail: self.tail.clone(), order: self.order.clone(), failure: self.failure.clone() }
-    }
-}
-
-struct Tail {
-    entries: VecDeque<TailEntry>,
-    /// Log index of the first of `entries`, or of the next entry if there is none.
-    start: u64,
-    /// Total size of `entries`.
-    bytes: usize,
-    /// Synced entries beyond this number are evicted.
-    entries_max: usize,
-    /// Number of appends so far, which is also the sequence number of the next one.
-    appends: u64,
-    /// Appends with a lower sequence number are on disk.
-    appends_synced: u64,
-    /// Number of truncations. A read that races with one may return fewer entries than expected.
-    truncations: u64,
-    last: Option<LogId>,
-    purged: Option<LogId>,
-    vote: Option<Vote>,
-    committed: Option<LogId>,
-    committed_is_queued: bool,
-}
-
-struct TailEntry {
-    entry: Entry,
-    bytes: usize,
-    append: u64,
-}
-
-impl Tail {
-    fn next_index(&self) -> u64 {
-        self.start + self.entries.len() as u64
-    }
-
-    fn drop_first(&mut self) {
-        if let Some(dropped) = self.entries.pop_front() {
-            self.bytes -= dropped.bytes;
-            self.start += 1;
-        }
-    }
-
-    /// Evicts the oldest entries down to the limits, but never an entry that is not yet synced.
-    fn evict(&mut self) {
-        while self.entries.len() > self.entries_max || self.bytes > limits::LOG_TAIL_BYTES_MAX {
-            match self.entries.front() {
-                Some(first) if first.append < self.appends_synced => self.drop_first(),
-                _ => return,
-            }
-        }
-    }
-
-    fn truncate_after(&mut self, after: Option<LogId>) {
-        let next = after.map_or(0, |after| after.index + 1);
-        if next > self.next_index() {
-            return;
-        }
-        while self.next_index() > next {
-            match self.entries.pop_back() {
-                Some(dropped) => self.bytes -= dropped.bytes,
-                // The remaining entries to drop are only on disk.
-                None => self.start = next,
-            }
-        }
-        self.last = after;
-        self.truncations += 1;
-    }
-
-    fn purge(&mut self, through: LogId) {
-        while !self.entries.is_empty() && self.start <= through.index {
-            self.drop_first();
-        }
-        // A snapshot may be ahead of the log; the log then continues after it.
-        self.start = self.start.max(through.index + 1);
-        self.purged = Some(through);
-        self.last = self.last.max(Some(through));
-    }
-
-    /// Returns the cached entries of `range`, up to `bytes_max` but at least one if any exists.
-    fn entries(&self, range: Range<u64>, bytes_max: usize) -> Vec<Entry> {
-        let skipped = range.start.saturating_sub(self.start);
-        let wanted = range.end.saturating_sub(range.start.max(self.start));
-        let Ok(skipped) = usize::try_from(skipped) else { return Vec::new() };
-        let mut bytes = 0;
-        let entries = self.entries.iter().skip(skipped).take(usize::try_from(wanted).unwrap_or(usize::MAX));
-        let fitting = entries.take_while(|entry| {
-            let fits = bytes == 0 || bytes + entry.bytes <= bytes_max;
-            bytes += entry.bytes;
-            fits
-        });
-        fitting.map(|entry| entry.entry.clone()).collect()
     }
 }
 

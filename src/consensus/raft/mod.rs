@@ -3,5 +3,8 @@
 pub(super) mod config;
 pub(super) mod first_failure;
 pub(super) mod log_store;
+mod log_tail;
 pub(super) mod network;
 pub(super) mod state_machine;
+#[cfg(test)]
+mod storage_suite;

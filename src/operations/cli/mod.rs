@@ -14,6 +14,7 @@ mod ledger;
 mod node;
 mod output;
 mod pages;
+mod repair;
 mod version;
 
 use cluster::drain;
@@ -191,6 +192,9 @@ enum Command {
     /// Collect diagnostics
     #[command(subcommand)]
     Debug(bundle::DebugCommand),
+    /// Repair the data directory of a stopped node
+    #[command(subcommand)]
+    Repair(repair::RepairCommand),
     /// Generate shell completions, manual pages, alert rules, dashboards and deployment files
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
@@ -240,6 +244,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Config(command) => configuration::run(&command),
         Command::LogLevel(command) => block_on(log_level::run(&global, &command)),
         Command::Debug(command) => block_on(bundle::run(&global, &command)),
+        Command::Repair(command) => repair::run(global.output, &command),
         Command::Generate(command) => generate::run(&command),
         Command::Version => {
             version::print(global.output);

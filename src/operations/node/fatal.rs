@@ -5,10 +5,12 @@
 use crate::consensus::StartError;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
+use crate::storage::log::LAST_WRITE;
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
 const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id, and keep the \
                        data until `stampede health` reports a healthy cluster";
+const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is faulty: replace the node";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
                         node's own directory is lost, replace the node";
 const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";
@@ -17,6 +19,7 @@ const UNEXPECTED: &str = "see the node's log for details; restart the node, and 
 pub fn of_storage(error: &StorageError) -> Failure {
     let (code, next) = match error {
         StorageError::Io { .. } => (Code::StorageIo, DISK),
+        StorageError::Corrupt { what, .. } if what == LAST_WRITE => (Code::StorageCorrupt, TORN),
         StorageError::Corrupt { .. } => (Code::StorageCorrupt, CORRUPT),
         StorageError::Unusable(_) => (Code::StorageUnusable, UNUSABLE),
     };

@@ -20,8 +20,8 @@
 //!
 //! The ledger's write-ahead log is written but not synced. A process crash loses nothing. A power
 //! cut loses the newest applies, each as a whole because it is one write batch, and they are
-//! replayed from the Raft log. The recovery mode is therefore `PointInTime`: whatever is wrong with
-//! the write-ahead log, the ledger reverts to a state that it once had.
+//! replayed from the Raft log. The write-ahead log is cut at its first gap before it is replayed
+//! (`recovery`), so the ledger always reverts to a state that it once had.
 
 mod cache;
 mod generation;
@@ -29,6 +29,7 @@ mod history;
 mod list;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;
+mod recovery;
 mod refunds_due;
 mod scan;
 pub mod snapshot;

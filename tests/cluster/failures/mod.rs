@@ -6,4 +6,5 @@ mod corruption;
 #[cfg(target_os = "linux")]
 mod disk_floor;
 mod divergence;
+mod torn_log;
 mod wrong_disks;
