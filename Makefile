@@ -39,6 +39,9 @@ CARGO_DENY_VERSION := 0.20.2
 CARGO_DENY := $(CACHE)/tools/bin/cargo-deny
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
+# The S3 server of the backup tests.
+SEAWEEDFS_VERSION := 4.18
+SEAWEEDFS := $(CACHE)/seaweedfs-$(SEAWEEDFS_VERSION)
 PYTHON_TOOLS := $(CACHE)/tools/python
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
@@ -59,7 +62,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
-.PHONY: report-check build release image dist install-check setup libclang prometheus drill-tools
+.PHONY: report-check build release image dist install-check setup libclang prometheus seaweedfs drill-tools
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -83,10 +86,10 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# The drill tests run the stampede program, which cargo builds only for a test of its own package.
 	$(CARGO) test $(ALL) --no-run --test tidy
-	$(CARGO) test $(ALL) --no-fail-fast $(TEST)
+	PATH="$(SEAWEEDFS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -207,10 +210,13 @@ libclang:
 	command -v c++ >/dev/null && have && exit 0; \
 	echo "A C++ compiler and libclang are needed to build RocksDB. As root: $$wanted" >&2; exit 1
 
-# A test whose tool is missing is skipped, and fails where CI=true, so these two targets only warn.
+# A test whose tool is missing is skipped, and fails where CI=true, so these targets only warn.
 # Debian's prometheus package also starts a server where systemd runs; nothing here needs that one.
 prometheus:
 	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
+
+seaweedfs:
+	@.ci/prebuilt-seaweedfs $(SEAWEEDFS_VERSION) $(SEAWEEDFS) || true
 
 # For network faults in namespaces, and for disk faults.
 drill-tools:

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use prost::Message;
 
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
-const FILES: [&str; 6] = [
+const FILES: [&str; 7] = [
     "stampede/v1/issuance.proto",
     "stampede/admin/v1/admin.proto",
+    "stampede/admin/v1/backup.proto",
     "stampede/admin/v1/support.proto",
     "stampede/raft/v1/raft.proto",
     "stampede/storage/v1/storage.proto",

@@ -1,0 +1,38 @@
+//! Limits of backups and of the audit archive.
+
+use std::time::Duration;
+
+/// Concurrent backup calls on one node. Each keeps compacted tables on the node's disk.
+pub const BACKUP_CALLS_MAX: usize = 2;
+/// Largest read of a backup call. It is well below gRPC's default message limit of 4 MiB.
+pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
+/// Longest silence on a backup call. It outlasts the wait for a prune and a retried upload.
+pub const BACKUP_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// Default transfer rate in bytes per second: about a quarter of a gigabit link.
+pub const BACKUP_RATE_DEFAULT: u64 = 32 * 1024 * 1024;
+/// Highest configurable rate in bytes per second. No disk is this fast.
+pub const BACKUP_RATE_MAX: u64 = 1 << 40;
+/// Reads per second of a throttled transfer, so that a low rate is not met in bursts.
+pub const BACKUP_READS_PER_SECOND: u64 = 10;
+/// Size of one upload or download request. S3 needs at least 5 MiB in a part.
+pub const BACKUP_PART_BYTES: usize = 8 * 1024 * 1024;
+/// Parts of one file in flight. With two, reading and uploading overlap.
+pub const BACKUP_PARTS_IN_FLIGHT: usize = 2;
+/// Time for one request to S3. It moves a part at 70 KiB/s.
+pub const BACKUP_REQUEST_TIMEOUT: Duration = Duration::from_secs(2 * 60);
+/// Concurrent requests for manifests and for removals, which are small and bound by latency.
+pub const BACKUP_SMALL_REQUESTS_MAX: usize = 16;
+/// Age of its marker at which a backup counts as abandoned. Until then, a rerun reuses its files.
+pub const BACKUP_ABANDONED_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
+/// Age of its marker at which a prune counts as dead. A killed prune delays backups this long.
+pub const BACKUP_PRUNE_LEASE: Duration = Duration::from_secs(5 * 60);
+/// Interval at which a backup or a prune rewrites its marker: a small part of either age above.
+pub const BACKUP_MARKER_RENEWAL: Duration = Duration::from_secs(30);
+/// Interval at which a node checks whether a backup is due, and a backup whether a prune has ended.
+pub const BACKUP_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Longest pause after a scheduled backup has failed. Each attempt flushes the ledger.
+pub const BACKUP_RETRY_DELAY: Duration = Duration::from_secs(60);
+/// A backup dated further ahead than this was taken by a wrong clock, and does not delay the next.
+pub const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
+/// Size at which an audit segment is closed. A segment is held in memory and sent in one request.
+pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;

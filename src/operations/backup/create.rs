@@ -1,0 +1,149 @@
+//! Backup creation: copies the files that the target lacks, and then writes the manifest.
+
+use std::collections::BTreeSet;
+
+use object_store::buffered::BufWriter;
+use tokio::io::AsyncWriteExt as _;
+
+use super::catalog::{self, StoredFiles, manifest_key};
+use super::manifest::{Backup, LedgerFile};
+use super::markers::Marker;
+use super::target::{BACKUPS, Target};
+use super::throttle::Throttle;
+use super::{Amount, Observer};
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::{BackupHeader, BackupRange};
+
+#[derive(Debug, Clone, Copy)]
+pub struct Options {
+    /// 0 means no limit.
+    pub bytes_per_second: u64,
+    /// Also sends the files that the target has, which repairs them.
+    pub is_full: bool,
+}
+
+#[derive(Debug)]
+pub struct Created {
+    pub backup: Backup,
+    pub files_sent: usize,
+    pub bytes_sent: u64,
+}
+
+/// Backs up the pinned state that `header` describes. `read` returns a range of one of its files.
+///
+/// # Errors
+/// The target is another cluster's, or the node or the target failed. No backup was then added,
+/// unless the write of the manifest itself took effect without being acknowledged.
+pub async fn create(
+    target: &Target,
+    header: BackupHeader,
+    read: impl AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>,
+    options: Options,
+    observer: &dyn Observer,
+) -> Result<Created, Failure> {
+    let backup = Backup::of_header(header)?;
+    let manifest = &backup.manifest;
+    catalog::claim(target, &manifest.cluster_id, &manifest.cluster_name).await?;
+    let mut marker = Marker::of_backup(target, &backup);
+    marker.exclude_prunes(observer).await?;
+
+    let stored = StoredFiles::list(target).await?;
+    let mut hashes = BTreeSet::new();
+    let is_wanted = |file: &&LedgerFile| (options.is_full || !stored.has(file)) && hashes.insert(file.blake3.clone());
+    let wanted: Vec<&LedgerFile> = manifest.files.iter().filter(is_wanted).collect();
+    let (files_sent, bytes_sent) = (wanted.len(), wanted.iter().map(|file| file.size_bytes).sum());
+    observer.begin("sending", Amount::Bytes(bytes_sent));
+    let mut upload = Upload { target, read, marker, throttle: Throttle::new(options.bytes_per_second), observer };
+    for file in wanted {
+        upload.send(file).await?;
+    }
+
+    // The marker may have expired while this process was suspended, so check the files again.
+    let mut marker = upload.marker;
+    marker.exclude_prunes(observer).await?;
+    StoredFiles::list(target).await?.check(&backup).map_err(|failure| {
+        Failure::new(Code::Failed, failure.message, "the file changed during the backup, so none was made; repeat the command")
+    })?;
+    target.sync()?;
+    target.put(&manifest_key(BACKUPS, &backup.id), manifest.encode()).await?;
+    marker.remove().await;
+    Ok(Created { backup, files_sent, bytes_sent })
+}
+
+struct Upload<'a, R> {
+    target: &'a Target,
+    read: R,
+    marker: Marker<'a>,
+    throttle: Throttle,
+    observer: &'a dyn Observer,
+}
+
+impl<R: AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>> Upload<'_, R> {
+    /// The object gets its name only after its content has matched the hash.
+    async fn send(&mut self, file: &LedgerFile) -> Result<(), Failure> {
+        let mut writer = self.target.writer(&file.key());
+        if let Err(failure) = self.copy(file, &mut writer).await {
+            // The first error is the one to report. Leftover parts belong to no backup.
+            let _ = writer.abort().await;
+            return Err(failure);
+        }
+        writer.shutdown().await.map_err(|error| self.target.failed("write", &file.key(), &error))
+    }
+
+    async fn copy(&mut self, file: &LedgerFile, writer: &mut BufWriter) -> Result<(), Failure> {
+        let mut hasher = blake3::Hasher::new();
+        let mut offset = 0;
+        while offset < file.size_bytes {
+            let length = self.throttle.read_bytes().min(file.size_bytes - offset);
+            self.throttle.admit(length).await;
+            self.marker.renew_if_due().await?;
+            let content = (self.read)(BackupRange { file: file.name.clone(), offset, length }).await?;
+            hasher.update(&content);
+            writer.put(content.into()).await.map_err(|error| self.target.failed("write", &file.key(), &error))?;
+            self.observer.advance(length);
+            offset += length;
+        }
+        if hasher.finalize().to_hex().as_str() == file.blake3 {
+            return Ok(());
+        }
+        let message = format!("the node's {} differs from its hash", file.name);
+        let next = "no backup was made; back up another node, and run `stampede check invariants` on this one";
+        Err(Failure::new(Code::VerificationFailed, message, next))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::location::Location;
+    use super::*;
+    use crate::limits::BACKUP_PART_BYTES;
+    use crate::proto::admin::BackupFile;
+    use crate::storage::LedgerMeta;
+    use crate::storage::codec::encode_meta;
+
+    #[tokio::test]
+    async fn large_file_is_stored_only_if_it_matches_its_hash() {
+        let folder = tempfile::tempdir().unwrap();
+        let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
+        let mut content = vec![0; 2 * BACKUP_PART_BYTES + 1];
+        blake3::Hasher::new().finalize_xof().fill(&mut content);
+        let hash = blake3::hash(&content);
+        let file = BackupFile { name: "1.sst".to_owned(), size_bytes: content.len() as u64, blake3: hash.as_bytes().to_vec() };
+        let header =
+            BackupHeader { ledger_meta: encode_meta(&LedgerMeta::default()), files: vec![file], ..BackupHeader::default() };
+        let back_up = async |served: &[u8]| {
+            let at = |offset| usize::try_from(offset).unwrap();
+            let read = async |range: BackupRange| Ok(served[at(range.offset)..][..at(range.length)].to_vec());
+            create(&target, header.clone(), read, Options { bytes_per_second: 0, is_full: false }, &()).await
+        };
+
+        let mut flipped = content.clone();
+        flipped[7] ^= 1;
+        assert_eq!(back_up(&flipped).await.unwrap_err().message, "the node's 1.sst differs from its hash");
+        assert!(StoredFiles::list(&target).await.unwrap().0.is_empty());
+        assert_eq!(catalog::find(&target, None).await.unwrap_err().code, Code::NotFound);
+
+        assert_eq!(back_up(&content).await.unwrap().files_sent, 1);
+        assert!(std::fs::read(folder.path().join(format!("files/{hash}"))).unwrap() == content);
+    }
+}

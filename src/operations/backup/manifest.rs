@@ -1,0 +1,174 @@
+//! Backup manifest: a JSON description of one state of the ledger, and the list of its files.
+//!
+//! A backup's id ends with the hash of its manifest, so an altered manifest no longer fits its
+//! name.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde::{Deserialize, Serialize};
+
+use super::target::FILES;
+use super::{damaged, hash_of, is_hash};
+use crate::domain::LedgerTime;
+use crate::operations::exit::{Code, Failure};
+use crate::proto::admin::BackupHeader;
+use crate::storage::LedgerMeta;
+use crate::storage::codec::decode_meta;
+
+/// Version of the target's layout, of manifests and of audit segments. Raise it when an older
+/// program could misread them. Readers ignore unknown keys, so an addition needs no new version.
+pub const VERSION: u32 = 1;
+
+/// Hexadecimal digits of the manifest's hash in an id.
+const ID_HASH_DIGITS: usize = 16;
+/// The last second that RFC 3339 can express.
+const YEAR_9999_END: Duration = Duration::from_secs(253_402_300_799);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Manifest {
+    pub version: u32,
+    pub cluster_id: String,
+    pub cluster_name: String,
+    /// The node that the files come from.
+    pub node_id: u64,
+    pub program_version: String,
+    /// By that node's clock.
+    pub taken_at_ms: u64,
+    pub data_format: u32,
+    /// Identifies the serial key without revealing it.
+    pub key_check: String,
+    pub state: State,
+    pub files: Vec<LedgerFile>,
+}
+
+/// The part of a manifest that can be recomputed from the files.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct State {
+    pub log_index: u64,
+    pub log_term: u64,
+    pub ledger_time_ms: u64,
+    pub digest: String,
+    pub audit_head: String,
+    /// Two sets during a membership change.
+    pub voter_sets: Vec<Vec<u64>>,
+    pub members: Vec<Member>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    pub node_id: u64,
+    pub peer_address: String,
+    pub client_address: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedgerFile {
+    pub name: String,
+    pub size_bytes: u64,
+    pub blake3: String,
+}
+
+/// A manifest and the id under which it is stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Backup {
+    pub id: String,
+    pub manifest: Manifest,
+}
+
+impl State {
+    #[must_use]
+    pub fn of(meta: &LedgerMeta, ledger_time: LedgerTime) -> Self {
+        let applied = meta.applied.unwrap_or_default();
+        let membership = meta.membership.clone().and_then(|applied| applied.membership).unwrap_or_default();
+        let members = membership.nodes.into_iter().map(|node| Member {
+            node_id: node.node_id,
+            peer_address: node.peer_address,
+            client_address: node.client_address,
+        });
+        Self {
+            log_index: applied.index,
+            log_term: applied.term,
+            ledger_time_ms: ledger_time.0,
+            digest: meta.digest.to_string(),
+            audit_head: meta.audit_head.to_string(),
+            voter_sets: membership.voter_sets.into_iter().map(|set| set.node_ids).collect(),
+            members: members.collect(),
+        }
+    }
+}
+
+impl LedgerFile {
+    pub(super) fn key(&self) -> String {
+        format!("{FILES}/{}", self.blake3)
+    }
+}
+
+impl Manifest {
+    #[must_use]
+    pub fn size_bytes(&self) -> u64 {
+        self.files.iter().fold(0, |sum, file| sum.saturating_add(file.size_bytes))
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec_pretty(self).expect("a manifest has only strings and integers")
+    }
+}
+
+impl Backup {
+    pub(super) fn of_header(header: BackupHeader) -> Result<Self, Failure> {
+        let meta = decode_meta(&header.ledger_meta).map_err(|error| {
+            Failure::new(Code::Failed, format!("cannot read the node's header: {error}"), "use the node's version of stampede")
+        })?;
+        let files = header.files.into_iter().map(|file| LedgerFile {
+            name: file.name,
+            size_bytes: file.size_bytes,
+            blake3: hex::encode(file.blake3),
+        });
+        let manifest = Manifest {
+            version: VERSION,
+            cluster_id: header.cluster_id,
+            cluster_name: header.cluster_name,
+            node_id: header.node_id,
+            program_version: header.program_version,
+            taken_at_ms: header.taken_at_ms,
+            data_format: header.data_format,
+            key_check: hex::encode(header.key_check),
+            state: State::of(&meta, LedgerTime(header.ledger_time_ms)),
+            files: files.collect(),
+        };
+        let taken_at = UNIX_EPOCH + Duration::from_millis(manifest.taken_at_ms).min(YEAR_9999_END);
+        let time = humantime::format_rfc3339_seconds(taken_at).to_string().replace(['-', ':'], "");
+        Ok(Self { id: format!("{time}-{}", &hash_of(&manifest.encode())[..ID_HASH_DIGITS]), manifest })
+    }
+
+    pub(super) fn decode(id: &str, bytes: &[u8]) -> Result<Self, Failure> {
+        let what = format!("the manifest of backup {id}");
+        if id.rsplit('-').next() != Some(&hash_of(bytes)[..ID_HASH_DIGITS]) {
+            return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
+        }
+        let manifest: Manifest = decode_versioned(&what, bytes)?;
+        match manifest.files.iter().find(|file| !is_hash(&file.blake3)) {
+            Some(file) => Err(damaged(format!("{what} has an invalid hash for {}", file.name))),
+            None => Ok(Self { id: id.to_owned(), manifest }),
+        }
+    }
+}
+
+/// Reads the version first, because the rest of a newer document may have another shape.
+pub(super) fn decode_versioned<T: for<'a> Deserialize<'a>>(what: &str, bytes: &[u8]) -> Result<T, Failure> {
+    #[derive(Deserialize)]
+    struct Versioned {
+        version: u32,
+    }
+    let unreadable = |error| damaged(format!("{what} is unreadable: {error}"));
+    check_version(what, serde_json::from_slice::<Versioned>(bytes).map_err(unreadable)?.version)?;
+    serde_json::from_slice(bytes).map_err(unreadable)
+}
+
+pub(super) fn check_version(what: &str, version: u32) -> Result<(), Failure> {
+    if version == VERSION {
+        return Ok(());
+    }
+    let message = format!("{what} has version {version}, but this program reads only version {VERSION}");
+    Err(Failure::new(Code::Failed, message, "use the version of stampede that wrote it"))
+}

@@ -1,0 +1,120 @@
+//! `backup list` and `backup verify`, which only read a target.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::super::Global;
+use super::super::exit::{Code, Failure};
+use super::super::output::{self, Record};
+use super::{Steps, TargetArg, WorkDirArg};
+use crate::operations::backup::catalog::{self, StoredFiles};
+use crate::operations::backup::manifest::Backup;
+use crate::operations::backup::target::Target;
+use crate::operations::backup::{archive, verify};
+use crate::operations::serial_key;
+
+const COLUMNS: [&str; 8] =
+    ["id", "cluster_name", "taken_at_ms", "log_index", "archived_through", "size_bytes", "state", "problem"];
+
+#[derive(Debug, Args)]
+pub(in crate::operations::cli) struct VerifyArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Id of the backup, from `backup list` [default: the newest]
+    id: Option<String>,
+    /// Require that the backup is of the cluster with this id
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<String>,
+    /// Require that this file holds the backup's serial key
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Verify the backup alone, without the archived audit records that follow it
+    #[arg(long)]
+    no_archive: bool,
+    #[command(flatten)]
+    work: WorkDirArg,
+}
+
+pub(super) fn describe(backup: &Backup) -> Record {
+    let manifest = &backup.manifest;
+    vec![
+        ("id", json!(backup.id)),
+        ("cluster_id", json!(manifest.cluster_id)),
+        ("cluster_name", json!(manifest.cluster_name)),
+        ("node", json!(manifest.node_id)),
+        ("taken_at_ms", json!(manifest.taken_at_ms)),
+        ("log_index", json!(manifest.state.log_index)),
+        ("digest", json!(manifest.state.digest)),
+        ("audit_head", json!(manifest.state.audit_head)),
+        ("key_check", json!(manifest.key_check)),
+        ("files", json!(manifest.files.len())),
+        ("size_bytes", json!(manifest.size_bytes())),
+    ]
+}
+
+pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failure> {
+    let target = Target::open(&args.target)?;
+    let entries = catalog::entries(&target, &catalog::owner(&target).await?).await?;
+    let (stored, segments) = (StoredFiles::list(&target).await?, archive::segments(&target).await?);
+    let row = |(id, backup): catalog::Entry| -> Record {
+        let manifest = backup.as_ref().ok().map(|backup| &backup.manifest);
+        let problem = backup.as_ref().map_or_else(|failure| Some(failure.clone()), |backup| stored.check(backup).err());
+        let values: [Value; 8] = [
+            json!(id),
+            json!(manifest.map(|manifest| &manifest.cluster_name)),
+            json!(manifest.map(|manifest| manifest.taken_at_ms)),
+            json!(manifest.map(|manifest| manifest.state.log_index)),
+            json!(manifest.map(|manifest| archive::reach(&segments, manifest.state.log_index))),
+            json!(manifest.map(|manifest| manifest.size_bytes())),
+            json!(if problem.is_none() { "complete" } else { "unusable" }),
+            json!(problem.map(|failure| failure.message)),
+        ];
+        COLUMNS.into_iter().zip(values).collect()
+    };
+    output::print_records(global.output, &COLUMNS, entries.into_iter().map(row).collect());
+    Ok(())
+}
+
+pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Failure> {
+    let target = Target::open(&args.at.target)?;
+    let backup = catalog::find(&target, args.id.as_deref()).await?;
+    check_expectations(&backup, args)?;
+    let steps = Steps::default();
+    let mut replay = verify::verify(&target, &backup, &args.work.path(), &steps).await?.replay;
+    if !args.no_archive {
+        archive::follow(&target, &backup, &mut replay, &steps, |_| Ok(())).await?;
+    }
+    drop(steps);
+    let mut record = describe(&backup);
+    record.extend([
+        ("verified_through", json!(replay.meta().applied.map(|applied| applied.index))),
+        ("verified_audit_head", json!(replay.meta().audit_head.to_string())),
+        ("orders", json!(replay.ledger().all_orders().count())),
+    ]);
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+fn check_expectations(backup: &Backup, args: &VerifyArgs) -> Result<(), Failure> {
+    let Backup { id, manifest } = backup;
+    if let Some(wanted) = args.cluster_id.as_ref().filter(|wanted| **wanted != manifest.cluster_id) {
+        let message = format!(
+            "backup {id} is foreign: it is of cluster {} ({}), not {wanted}",
+            manifest.cluster_name, manifest.cluster_id
+        );
+        return Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"));
+    }
+    let Some(path) = &args.key_file else { return Ok(()) };
+    let file = serial_key::read(path).map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
+    if hex::encode(file.key.key_check()) == manifest.key_check {
+        return Ok(());
+    }
+    let message = format!("{} does not hold the serial key of backup {id}", path.display());
+    Err(Failure::new(
+        Code::VerificationFailed,
+        message,
+        "keep a copy of the nodes' serials.key_file: no code verifies without it",
+    ))
+}

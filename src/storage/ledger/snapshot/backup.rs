@@ -1,0 +1,175 @@
+//! Ledger checkpoints for backups: pinning one on a running node, and reading a copy offline.
+//!
+//! Unlike a snapshot, a pinned checkpoint is unknown to consensus and need not be durable. It keeps
+//! its temporary name, so the next start removes it after a crash.
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rocksdb::DB;
+
+use super::super::view::{self, ReadSource as _, range_options};
+use super::super::worker::Job;
+use super::super::{RocksLedger, generation, scan};
+use super::{hash_file, validate_manifest};
+use crate::domain::{KeyCheck, LedgerTime};
+use crate::limits;
+use crate::proto::storage::{SnapshotFile, SnapshotManifest};
+use crate::storage::codec::{corrupt, decode_meta};
+use crate::storage::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
+use crate::storage::format::FORMAT_VERSION;
+use crate::storage::keys::{self, Table};
+use crate::storage::{LedgerMeta, StateDigest, StorageError};
+
+/// The facts about one state of the ledger that a backup records.
+#[derive(Debug, Clone, PartialEq)]
+pub struct LedgerSummary {
+    pub meta: LedgerMeta,
+    pub ledger_time: LedgerTime,
+    /// `None` until a series is opened.
+    pub key_check: Option<KeyCheck>,
+}
+
+/// Name, inode, size and modification time. A name alone may recur in another generation.
+type TableIdentity = (String, u64, u64, i64, i64);
+
+/// Hashes of the tables in the previous checkpoint. Tables are immutable, so a repeated backup
+/// reads only the new ones.
+#[derive(Default)]
+pub struct TableHashes(Mutex<HashMap<TableIdentity, SnapshotFile>>);
+
+impl TableHashes {
+    fn hash_files(&self, dir: &Path) -> Result<Vec<SnapshotFile>, StorageError> {
+        let mut known = self.0.lock();
+        let (mut files, mut tables) = (Vec::new(), HashMap::new());
+        for name in list_dir(dir)? {
+            let path = dir.join(&name);
+            let stat = fs::metadata(&path).map_err(io("read a checkpoint's file"))?;
+            let identity = (name.clone(), stat.ino(), stat.len(), stat.mtime(), stat.mtime_nsec());
+            let file = known.get(&identity).cloned().map_or_else(|| hash_file(&path, &name), Ok)?;
+            if name.ends_with(".sst") {
+                tables.insert(identity, file.clone());
+            }
+            files.push(file);
+        }
+        *known = tables;
+        Ok(files)
+    }
+}
+
+/// A directory that is removed on drop.
+struct TemporaryDir(PathBuf);
+
+impl Drop for TemporaryDir {
+    fn drop(&mut self) {
+        let dir = std::mem::take(&mut self.0);
+        spawn_blocking_or_run(move || {
+            if let Err(error) = remove_dir(&dir) {
+                tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to delete a backup's checkpoint; the next start removes it");
+            }
+        });
+    }
+}
+
+/// A checkpoint whose files exist until it is dropped.
+pub struct PinnedLedger {
+    dir: TemporaryDir,
+    pub data_format: u32,
+    pub summary: LedgerSummary,
+    /// Sorted by name.
+    pub files: Vec<SnapshotFile>,
+}
+
+impl RocksLedger {
+    /// Returns a blocking function that pins the current state. Dropping the function does nothing,
+    /// and running it cannot be cancelled, so no checkpoint is ever left without an owner.
+    pub fn pinner(&self, hashes: Arc<TableHashes>) -> impl FnOnce() -> Result<PinnedLedger, StorageError> + Send + use<> {
+        let ledger = self.clone();
+        move || {
+            let dir = TemporaryDir(ledger.shared.snapshots.building_path());
+            let checkpoint = ledger.enqueue(|reply| Job::Checkpoint(dir.0.clone(), reply));
+            // Hashing takes long, and must not keep the ledger of a stopping node open.
+            drop(ledger);
+            checkpoint.blocking_recv().map_err(io("call the ledger"))??;
+            let files = hashes.hash_files(&dir.0)?;
+            let summary = OfflineLedger::open(&dir.0)?.summary()?;
+            Ok(PinnedLedger { dir, data_format: FORMAT_VERSION, summary, files })
+        }
+    }
+}
+
+impl PinnedLedger {
+    /// Reads a range of one file. Returns `None` if no file has that range. Blocks.
+    ///
+    /// # Errors
+    /// The file could not be read.
+    pub fn read(&self, name: &str, offset: u64, length: usize) -> Result<Option<Vec<u8>>, StorageError> {
+        let end = offset.checked_add(length as u64);
+        if !self.files.iter().any(|file| file.name == name && end.is_some_and(|end| end <= file.size_bytes)) {
+            return Ok(None);
+        }
+        let mut content = vec![0; length];
+        let read = File::open(self.dir.0.join(name)).and_then(|file| file.read_exact_at(&mut content, offset));
+        read.map_err(io("read a checkpoint's file"))?;
+        Ok(Some(content))
+    }
+}
+
+/// A copy of a checkpoint, opened without changing it. Every method blocks.
+pub struct OfflineLedger(DB);
+
+impl OfflineLedger {
+    /// Checks that this program reads `data_format`, and that each name is safe to use as a path.
+    ///
+    /// # Errors
+    /// [`StorageError::Unusable`] for the format, and [`StorageError::Corrupt`] for the names.
+    pub fn check_files(data_format: u32, names: impl Iterator<Item = String>) -> Result<(), StorageError> {
+        let files = names.map(|name| SnapshotFile { name, ..SnapshotFile::default() }).collect();
+        validate_manifest(&SnapshotManifest { format_version: data_format, files, ..SnapshotManifest::default() })
+    }
+
+    /// # Errors
+    /// `dir` is not a complete database.
+    pub fn open(dir: &Path) -> Result<Self, StorageError> {
+        let mut options = generation::options();
+        options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
+        DB::open_for_read_only(&options, dir, false).map(Self).map_err(rocks("open a checkpoint"))
+    }
+
+    /// # Errors
+    /// A record could not be read.
+    pub fn summary(&self) -> Result<LedgerSummary, StorageError> {
+        let meta = self.0.find(&keys::META)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
+        Ok(LedgerSummary {
+            meta: decode_meta(&meta)?,
+            ledger_time: view::totals(&self.0)?.ledger_time,
+            key_check: view::all_series(&self.0)?.first().map(|series| series.key_check),
+        })
+    }
+
+    /// Recomputes the state digest from the stored bytes, which follows the whole audit chain.
+    ///
+    /// # Errors
+    /// A record could not be read, or the chain is broken.
+    pub fn digest(&self) -> Result<StateDigest, StorageError> {
+        scan::digest_of_database(&self.0)
+    }
+
+    /// Calls `visit` on every audit record as it is stored, from index 0.
+    ///
+    /// # Errors
+    /// A record could not be read, or `visit` failed.
+    pub fn visit_audit<E: From<StorageError>>(&self, mut visit: impl FnMut(&[u8]) -> Result<(), E>) -> Result<(), E> {
+        let mut cursor = self.0.cursor(range_options(Table::Audit.start(), Table::Audit.end()));
+        cursor.seek_to_first();
+        while let Some(record) = cursor.value() {
+            visit(record)?;
+            cursor.next();
+        }
+        Ok(cursor.status().map_err(rocks("read the audit record"))?)
+    }
+}

@@ -1,0 +1,172 @@
+//! `backup create`: consistency, increments, interruptions and refusals.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+
+use serde_json::{Value, json};
+use stampede::proto::admin::backup_service_client::BackupServiceClient;
+use stampede::proto::admin::read_backup_request::Request;
+use stampede::proto::admin::{BackupRange, OpenBackup, ReadBackupRequest};
+
+use super::{Folder, assert_refused, id_of, one_node, sell};
+use crate::harness::{Cluster, until};
+use crate::rejoin::place_orders;
+
+fn until_unpinned(cluster: &Cluster) {
+    until("the node removes its checkpoint", || fs::read_dir(cluster.data_dir(1).join("snapshots")).unwrap().count() == 0);
+}
+
+#[test]
+fn follower_backs_up_every_acknowledged_order_under_load() {
+    let mut cluster = Cluster::running();
+    let (target, leader) = (Folder::new(), cluster.until_leader());
+    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let (address, admin) = (cluster.client_address(leader), cluster.admin_address(follower));
+    sell(&cluster);
+    place_orders(address.clone(), 49);
+    let created = std::thread::scope(|scope| {
+        scope.spawn(|| place_orders(address, 150));
+        target.json(&cluster, "create", &["--admin", &admin])
+    });
+    assert_eq!((&created["node"], &created["cluster_name"]), (&json!(follower), &json!("test")));
+    let state = target.manifest(id_of(&created)).state;
+    assert_eq!((state.voter_sets, state.members.len()), (vec![vec![1, 2, 3]], 3));
+
+    // A survivor without a majority is backed up only on request.
+    until("all nodes have every order", || cluster.same_digest());
+    let digest = cluster.statuses()[0]["digest"].clone();
+    cluster.nodes().into_iter().filter(|node| *node != follower).for_each(|node| cluster.kill(node));
+    assert_refused(&target.run(&cluster, "create", &["--timeout", "1s"]), 8, &["starting the backup"]);
+    let last = target.json(&cluster, "create", &["--stale"]);
+    assert!(last["digest"].as_str().unwrap().starts_with(digest.as_str().unwrap()), "{last} {digest}");
+
+    cluster.kill(follower);
+    let verified = target.json(&cluster, "verify", &[id_of(&created)]);
+    assert!((50..=200).contains(&verified["orders"].as_u64().unwrap()), "{verified}");
+    assert_eq!(verified["verified_audit_head"], created["audit_head"]);
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 200);
+}
+
+#[test]
+fn second_backup_sends_only_new_files_and_no_key() {
+    let (cluster, target) = (one_node(), Folder::new());
+    place_orders(cluster.client_address(1), 200);
+    let output = target.run(&cluster, "create", &["-o", "json"]);
+    assert_refused(&output, 0, &["sending: "]);
+    let first: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(first["sent_bytes"], first["size_bytes"]);
+    let (_, table) = target.newest_table(id_of(&first));
+    let stored = fs::metadata(&table).unwrap();
+
+    sell(&cluster);
+    let second = target.json(&cluster, "create", &[]);
+    let bytes = |backup: &Value, key: &str| backup[key].as_u64().unwrap();
+    assert!(bytes(&second, "sent_bytes") < bytes(&first, "sent_bytes"), "{first} {second}");
+    assert!(bytes(&second, "sent_bytes") + stored.len() <= bytes(&second, "size_bytes"), "{second}");
+    assert_eq!(fs::metadata(&table).unwrap().ino(), stored.ino(), "the table was written again");
+    assert_eq!(target.ids(&cluster), [id_of(&first), id_of(&second)]);
+    until_unpinned(&cluster);
+
+    let key_file = cluster.data_dir(1).with_file_name("serial.key");
+    let with_key = ["--key-file", key_file.to_str().unwrap()];
+    assert_eq!(target.json(&cluster, "verify", &with_key)["orders"], 201);
+    for key in [vec![7; 32], "07".repeat(32).into_bytes()] {
+        assert!(target.contents().values().all(|content| !content.windows(key.len()).any(|window| window == key)));
+    }
+    cluster.write_key("08");
+    assert_refused(&target.run(&cluster, "verify", &with_key), 12, &["does not hold the serial key"]);
+}
+
+#[test]
+fn killed_backup_counts_for_nothing_and_can_be_repeated() {
+    let (mut cluster, target) = (one_node(), Folder::new());
+    sell(&cluster);
+    place_orders(cluster.client_address(1), 20);
+    let running = target.start_slow_backup(&cluster, "2KiB");
+    until("a file is stored", || !target.names("files").is_empty());
+    drop(running);
+    assert_eq!(target.ids(&cluster), [""; 0]);
+    assert_refused(&target.run(&cluster, "verify", &[]), 7, &["has no backup"]);
+    until_unpinned(&cluster);
+
+    let running = target.start_slow_backup(&cluster, "10B");
+    cluster.kill(1);
+    let (code, said) = running.wait();
+    assert!(code == Some(1) && said.contains("no backup was made"), "{said}");
+    cluster.start(1);
+    cluster.until_leader();
+    until_unpinned(&cluster);
+
+    // A backup does not hold up a graceful stop.
+    let running = target.start_slow_backup(&cluster, "10B");
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success() && !cluster.log(1).contains("\"event\":\"shutdown_timeout\""));
+    assert_eq!(running.wait().0, Some(1));
+    assert_eq!(target.ids(&cluster), [""; 0]);
+    cluster.start(1);
+    cluster.until_leader();
+
+    let created = target.json(&cluster, "create", &[]);
+    assert!(created["files_sent"].as_u64() < created["files"].as_u64(), "{created}");
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 21);
+}
+
+#[test]
+fn another_clusters_target_and_backup_are_refused_by_name() {
+    let (ours, theirs, target, their_target) = (one_node(), one_node(), Folder::new(), Folder::new());
+    let (own, foreign) = (target.json(&ours, "create", &[]), their_target.json(&theirs, "create", &[]));
+    let clusters = [&own, &foreign].map(|backup| backup["cluster_id"].as_str().unwrap());
+    let before = target.contents();
+    assert_refused(&target.run(&theirs, "create", &[]), 5, &clusters);
+    fs::remove_file(target.path("cluster.json")).unwrap();
+    assert_refused(&target.run(&theirs, "create", &[]), 5, &clusters);
+    fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
+    assert!(target.contents() == before);
+    assert_refused(&target.run(&ours, "verify", &["--cluster-id", clusters[1]]), 12, &clusters);
+
+    for (key, content) in their_target.contents().into_iter().filter(|(key, _)| key != "cluster.json") {
+        fs::write(target.path(&key), content).unwrap();
+    }
+    let named = ["is foreign", id_of(&foreign), clusters[1]];
+    assert_refused(&target.run(&ours, "verify", &[id_of(&foreign)]), 12, &named);
+    assert_refused(&target.run(&ours, "verify", &[]), 12, &named);
+    assert_refused(&target.run(&ours, "prune", &["--keep-last", "1"]), 12, &named);
+    target.json(&ours, "verify", &[id_of(&own), "--cluster-id", clusters[0]]);
+}
+
+#[test]
+fn bad_arguments_name_their_cause() {
+    let (cluster, target) = (Cluster::new(1), Folder::new());
+    let unmounted = target.path("missing/backups");
+    let unmounted = unmounted.to_str().unwrap();
+    assert_refused(&cluster.stampede(&["backup", "create", unmounted]), 1, &["cannot create", unmounted]);
+    assert_refused(&cluster.stampede(&["backup", "list", unmounted]), 7, &["there is no folder"]);
+    assert_refused(&target.run(&cluster, "create", &["--max-rate", "5MB"]), 2, &["such as 32MiB"]);
+    assert_refused(&target.run(&cluster, "list", &[]), 7, &["is not a backup target"]);
+    assert_refused(&target.run(&cluster, "prune", &[]), 2, &["--keep-last"]);
+    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "0"]), 2, &["--keep-last"]);
+    assert_eq!(target.names(""), [""; 0]);
+}
+
+#[test]
+fn read_outside_the_pinned_files_is_invalid() {
+    let cluster = one_node();
+    let open = Request::Open(OpenBackup::default());
+    let read = |file: &str, offset, length| Request::Read(BackupRange { file: file.to_owned(), offset, length });
+    let invalid =
+        [read("absent", 0, 1), read("CURRENT", 0, 0), read("CURRENT", 0, 999), read("CURRENT", u64::MAX, 1), open.clone()];
+    let calls = invalid.map(|request| vec![open.clone(), request]).into_iter().chain([vec![read("CURRENT", 0, 1)], vec![]]);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    for requests in calls {
+        let sent = tokio_stream::iter(requests.clone().into_iter().map(|request| ReadBackupRequest { request: Some(request) }));
+        let ended = runtime.block_on(async {
+            let mut client = BackupServiceClient::connect(format!("http://{}", cluster.admin_address(1))).await.unwrap();
+            let mut responses = client.read_backup(sent).await?.into_inner();
+            while responses.message().await?.is_some() {}
+            Ok::<_, tonic::Status>(())
+        });
+        assert_eq!(ended.unwrap_err().code(), tonic::Code::InvalidArgument, "{requests:?}");
+    }
+    sell(&cluster);
+    until_unpinned(&cluster);
+}

@@ -1,0 +1,99 @@
+//! `backup prune`: retention, the last good backup, and backups in progress.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde_json::json;
+
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use crate::harness::{Cluster, until};
+
+fn sell_and_back_up(cluster: &Cluster, target: &Folder) -> String {
+    sell(cluster);
+    id_of(&target.json(cluster, "create", &[])).to_owned()
+}
+
+fn make_old(path: &Path) {
+    File::open(path).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1)).unwrap();
+}
+
+#[test]
+fn keeps_what_the_flags_say_and_exactly_its_files() {
+    let (cluster, target) = (one_node(), Folder::new());
+    let ids = [(); 3].map(|()| sell_and_back_up(&cluster, &target));
+    fs::write(target.path("files/notes.txt"), "not ours").unwrap();
+    let before = target.contents();
+    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1", "--keep-within", "1h"])["kept"], json!(ids));
+    let mut planned = target.json(&cluster, "prune", &["--keep-last", "2", "--dry-run"]);
+    assert!(target.contents() == before);
+    assert_eq!((&planned["removed"], &planned["kept"]), (&json!(ids[..1]), &json!(ids[1..])));
+
+    planned["dry_run"] = json!(false);
+    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "2"]), planned);
+    assert_eq!(target.ids(&cluster), ids[1..]);
+    let needed = ids[1..].iter().flat_map(|id| target.manifest(id).files).map(|file| file.blake3);
+    let needed: BTreeSet<String> = needed.chain(["notes.txt".to_owned()]).collect();
+    assert_eq!(target.names("files"), Vec::from_iter(needed));
+    assert!(planned["files_removed"].as_u64() > Some(0), "{planned}");
+    assert_eq!(target.json(&cluster, "verify", &[&ids[1]])["orders"], 2);
+
+    assert_eq!(target.json(&cluster, "prune", &["--keep-within", "0s"])["kept"], json!(ids[2..]));
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 3);
+}
+
+#[test]
+fn keeps_the_last_good_backup() {
+    let (cluster, target) = (one_node(), Folder::new());
+    let ids = [(); 3].map(|()| sell_and_back_up(&cluster, &target));
+    let (_, shared_by_all) = target.newest_table(&ids[0]);
+    flip_a_bit(&shared_by_all);
+    let before = target.contents();
+    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 5, &["passes verification"]);
+    assert!(target.contents() == before);
+
+    flip_a_bit(&shared_by_all);
+    flip_a_bit(&target.newest_table(&ids[2]).1);
+    let pruned = target.json(&cluster, "prune", &["--keep-within", "0s"]);
+    assert_eq!((&pruned["verified"], &pruned["kept"]), (&json!(ids[1]), &json!(ids[1..])));
+    assert_eq!(target.json(&cluster, "verify", &[&ids[1]])["orders"], 2);
+}
+
+#[test]
+fn spares_a_backup_in_progress_until_it_is_abandoned() {
+    let (cluster, target) = (one_node(), Folder::new());
+    sell(&cluster);
+    let running = target.start_slow_backup(&cluster, "1KiB");
+    until("a file is stored", || !target.names("files").is_empty());
+    // To a prune, a killed backup looks like a running one, and the test needs no race.
+    drop(running);
+    let files = target.names("files");
+    let pruned = target.json(&cluster, "prune", &["--keep-last", "1"]);
+    assert_eq!((pruned["in_progress"].as_array().unwrap().len(), target.names("files")), (1, files));
+
+    let (old_part, new_part) = (target.path("files/a#1"), target.path("files/b#1"));
+    [&old_part, &new_part].iter().for_each(|part| fs::write(part, "partial").unwrap());
+    make_old(&old_part);
+    make_old(&target.path("pending").join(&target.names("pending")[0]));
+    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1"])["in_progress"], json!([]));
+    assert_eq!([target.names("files"), target.names("pending"), target.names("pruning")].concat(), [""; 0]);
+    assert_eq!((old_part.exists(), new_part.exists()), (false, true));
+}
+
+#[test]
+fn backup_waits_for_a_prune_and_resends_what_it_removed() {
+    let (cluster, target) = (one_node(), Folder::new());
+    let first = sell_and_back_up(&cluster, &target);
+    let marker = target.path("pruning/running");
+    fs::create_dir(target.path("pruning")).unwrap();
+    fs::write(&marker, "").unwrap();
+    let waiting = cluster.spawn_command(&["backup", "create", target.arg()]);
+    waiting.until_printed("waiting for a prune");
+    // The prune removes a table that the new backup contains, and is then killed.
+    fs::remove_file(target.newest_table(&first).1).unwrap();
+    fs::remove_file(target.manifest_path(&first)).unwrap();
+    make_old(&marker);
+    assert_eq!(waiting.wait().0, Some(0));
+    assert_eq!(target.json(&cluster, "verify", &[])["orders"], 1);
+}

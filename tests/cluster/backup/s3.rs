@@ -1,0 +1,150 @@
+//! Backups in S3, against SeaweedFS on loopback (`make seaweedfs`).
+
+use std::fs::{self, File};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::process::{Child, Command, Output, Stdio};
+
+use serde_json::{Value, json};
+use stampede::limits::{ACCOUNT_ID_CHARS_MAX, BACKUP_PART_BYTES, BATCH_COMMANDS_MAX};
+use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede::proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest};
+
+use super::{assert_refused, id_of, one_node, sell};
+use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
+use crate::support::skip;
+
+const TARGET: &str = "s3://backups/of/test";
+const SECRET: &str = "secret-of-the-test";
+const SERVICES: [&str; 4] = ["master", "volume", "filer", "s3"];
+
+struct Server {
+    child: Child,
+    folder: tempfile::TempDir,
+    /// The HTTP port and the gRPC port of each of [`SERVICES`].
+    ports: [[u16; 2]; 4],
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+        // No flag moves these sockets.
+        for (service, [_, grpc]) in SERVICES.iter().zip(self.ports) {
+            let _ = fs::remove_file(format!("/tmp/seaweedfs-{service}-grpc-{grpc}.sock"));
+        }
+        if std::thread::panicking() {
+            eprintln!("--- log of SeaweedFS\n{}", fs::read_to_string(self.folder.path().join("log")).unwrap_or_default());
+        }
+    }
+}
+
+impl Server {
+    /// Returns `None` if SeaweedFS is not installed.
+    fn start() -> Option<Self> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let Some(program) = std::env::split_paths(&path).map(|dir| dir.join("weed")).find(|file| file.is_file()) else {
+            skip("weed (SeaweedFS)");
+            return None;
+        };
+        let folder = tempfile::tempdir().unwrap();
+        let credentials = json!([{ "accessKey": "test", "secretKey": SECRET }]);
+        let identities = json!({ "identities": [{ "name": "test", "credentials": credentials, "actions": ["Admin"] }] });
+        fs::write(folder.path().join("s3.json"), identities.to_string()).unwrap();
+        let ports = SERVICES.map(|_| [free_port(), free_port()]);
+        let mut command = Command::new(program);
+        command.env_clear().env("HOME", folder.path()).current_dir(folder.path());
+        command.args(["-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false"]);
+        command.args(["-master.peers=none", "-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]);
+        command.args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0"]);
+        for (service, [http, grpc]) in SERVICES.iter().zip(ports) {
+            command.arg(format!("-{service}.port={http}")).arg(format!("-{service}.port.grpc={grpc}"));
+        }
+        command
+            .args(["filer", "s3"].map(|service| format!("-{service}.localSocket={}/{service}.sock", folder.path().display())));
+        let log = File::create(folder.path().join("log")).unwrap();
+        let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn().unwrap();
+        let server = Self { child, folder, ports };
+        until("S3 is served", || TcpStream::connect(("127.0.0.1", ports[3][0])).is_ok());
+        until("the bucket exists", || server.at_filer("POST", "backups/"));
+        Some(server)
+    }
+
+    /// Changes a bucket through the file interface, which needs no signature.
+    fn at_filer(&self, method: &str, path: &str) -> bool {
+        let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else { return false };
+        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        write!(stream, "{method} /buckets/{path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).is_ok() && response.starts_with("HTTP/1.0 20")
+    }
+
+    fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
+        [
+            ("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{}", self.ports[3][0])),
+            ("AWS_ALLOW_HTTP", "true".to_owned()),
+            ("AWS_ACCESS_KEY_ID", "test".to_owned()),
+            ("AWS_SECRET_ACCESS_KEY", secret.to_owned()),
+        ]
+    }
+
+    /// Runs `stampede backup` without the machine's own AWS and proxy settings.
+    fn run(&self, cluster: &Cluster, secret: &str, args: &[&str]) -> Output {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+        command.env_clear().envs(self.variables(secret));
+        command.arg("backup").args(args).args(["--admin", &cluster.admin_address(1), "-o", "json"]).output().unwrap()
+    }
+
+    #[track_caller]
+    fn json(&self, cluster: &Cluster, args: &[&str]) -> Value {
+        let output = self.run(cluster, SECRET, args);
+        assert_refused(&output, 0, &[]);
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+}
+
+/// Places enough orders for a table that is sent in several parts.
+fn place_large_orders(cluster: &Cluster) {
+    let order = |_| {
+        let (order_id, account_id) = (uuid::Uuid::now_v7().to_string(), "a".repeat(ACCOUNT_ID_CHARS_MAX));
+        let order = PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
+        v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let mut client = IssuanceServiceClient::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
+        for batch_id in 0..32 {
+            let mut batch =
+                tonic::Request::new(SubmitBatchRequest { batch_id, commands: (0..BATCH_COMMANDS_MAX).map(order).collect() });
+            batch.set_timeout(WAIT_TIMEOUT);
+            client.submit_batch(batch).await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn create_list_verify_and_prune_in_s3() {
+    let Some(s3) = Server::start() else { return };
+    let (cluster, other) = (one_node(), one_node());
+    place_large_orders(&cluster);
+    let first = s3.json(&cluster, &["create", TARGET]);
+    assert!(first["size_bytes"].as_u64() > Some(BACKUP_PART_BYTES as u64), "a table must need several parts: {first}");
+    sell(&cluster);
+    let second = s3.json(&cluster, &["create", TARGET]);
+    assert!(second["sent_bytes"].as_u64() < first["sent_bytes"].as_u64(), "{first} {second}");
+    let listed = s3.json(&cluster, &["list", TARGET]);
+    assert_eq!(listed.as_array().unwrap().iter().map(id_of).collect::<Vec<_>>(), [id_of(&first), id_of(&second)]);
+
+    assert_refused(&s3.run(&other, SECRET, &["create", TARGET]), 5, &[first["cluster_id"].as_str().unwrap()]);
+    s3.json(&other, &["create", "s3://backups/of/test-2"]);
+    assert_refused(&s3.run(&cluster, "wrong", &["list", TARGET]), 1, &["403", TARGET]);
+
+    let pruned = s3.json(&cluster, &["prune", TARGET, "--keep-last", "1"]);
+    assert_eq!((&pruned["removed"], &pruned["verified"]), (&json!([id_of(&first)]), &second["id"]));
+    assert_eq!(s3.json(&cluster, &["list", TARGET]).as_array().unwrap().len(), 1);
+    assert_eq!(s3.json(&cluster, &["list", TARGET])[0]["state"], "complete");
+    s3.json(&other, &["verify", "s3://backups/of/test-2"]);
+
+    assert!(s3.at_filer("DELETE", "backups/of/test/files?recursive=true"));
+    assert_refused(&s3.run(&cluster, SECRET, &["verify", TARGET]), 12, &[id_of(&second), "is missing"]);
+}
