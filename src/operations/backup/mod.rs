@@ -21,6 +21,7 @@ pub mod manifest;
 mod markers;
 pub mod prune;
 mod s3;
+pub mod schedule;
 pub mod target;
 mod throttle;
 pub mod verify;

@@ -4,6 +4,7 @@ mod create;
 mod damage;
 mod prune;
 mod s3;
+mod schedule;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -148,3 +148,20 @@ fn create_list_verify_and_prune_in_s3() {
     assert!(s3.at_filer("DELETE", "backups/of/test/files?recursive=true"));
     assert_refused(&s3.run(&cluster, SECRET, &["verify", TARGET]), 12, &[id_of(&second), "is missing"]);
 }
+
+#[test]
+fn node_backs_up_and_archives_to_s3() {
+    let Some(s3) = Server::start() else { return };
+    let mut cluster = Cluster::with_settings(1, &[&format!("backup.target={TARGET}"), "backup.archive_interval=100ms"]);
+    let mut clean = Command::new("env");
+    clean.arg("-i").args(s3.variables(SECRET).map(|(name, value)| format!("{name}={value}")));
+    cluster.start_within(1, clean);
+    cluster.until_started(1);
+    cluster.form();
+    until("a backup is taken", || cluster.log(1).contains("backup_created"));
+    sell(&cluster);
+    let applied = cluster.statuses()[0]["applied"].as_u64().unwrap();
+    until("the sale is archived", || s3.json(&cluster, &["list", TARGET])[0]["archived_through"].as_u64() >= Some(applied));
+    assert_eq!(s3.json(&cluster, &["verify", TARGET])["orders"], 1);
+    assert!(!cluster.log(1).contains(SECRET));
+}

@@ -1,0 +1,84 @@
+# Backup and audit archive alerts.
+# Run with `promtool test rules`.
+rule_files: [../rules.yml, ../alerts.yml]
+evaluation_interval: 1m
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
+group_eval_order:
+  - stampede-cluster
+  - stampede-nodes
+  - stampede-business
+  - stampede-availability
+  - stampede-write-latency
+  - stampede-issue-latency
+  - stampede-alerts-watchdog
+  - stampede-alerts-availability
+  - stampede-alerts-replication
+  - stampede-alerts-storage
+  - stampede-alerts-load
+  - stampede-alerts-service-levels
+  - stampede-alerts-business
+tests:
+  - name: 'Backups stop, until a new leader takes one'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_backup_interval_seconds{cluster="c",job="stampede",instance="1"}', values: '600x80'}
+      - {series: 'stampede_backup_interval_seconds{cluster="c",job="stampede",instance="2"}', values: '600x80'}
+      - {series: 'stampede_backup_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '60x80'}
+      - {series: 'stampede_backup_timestamp_seconds{cluster="c",job="stampede",instance="2"}', values: '0x60 3660x19'}
+    alert_rule_test:
+      - {eval_time: 50m, alertname: StampedeBackupOld, exp_alerts: []}
+      - eval_time: 55m
+        alertname: StampedeBackupOld
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'The newest known backup is 54m 0s old, more than twice backup.interval.'
+              runbook_url: 'runbooks/StampedeBackupOld.md'
+              summary: 'Cluster c has no recent backup'
+      - {eval_time: 62m, alertname: StampedeBackupOld, exp_alerts: []}
+  - name: 'Archiving stops, until a new leader resumes it'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_backup_archive_interval_seconds{cluster="c",job="stampede",instance="1"}', values: '10x40'}
+      - {series: 'stampede_backup_archive_interval_seconds{cluster="c",job="stampede",instance="2"}', values: '10x40'}
+      - {series: 'stampede_backup_archive_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '0+60x10 600x29'}
+      - {series: 'stampede_backup_archive_timestamp_seconds{cluster="c",job="stampede",instance="2"}', values: '0x29 1800+60x10'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: StampedeAuditArchiveBehind, exp_alerts: []}
+      - eval_time: 25m
+        alertname: StampedeAuditArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'The writes of the last 15m 0s may exist only in the cluster.'
+              runbook_url: 'runbooks/StampedeAuditArchiveBehind.md'
+              summary: 'The audit archive of cluster c is behind'
+      - {eval_time: 31m, alertname: StampedeAuditArchiveBehind, exp_alerts: []}
+  - name: 'One cluster never succeeds, and another has no target'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_backup_interval_seconds{cluster="c",job="stampede",instance="1"}', values: '600x60'}
+      - {series: 'stampede_backup_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '0x60'}
+      - {series: 'stampede_backup_archive_interval_seconds{cluster="c",job="stampede",instance="1"}', values: '10x60'}
+      - {series: 'stampede_backup_archive_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '0x60'}
+      - {series: 'stampede_backup_interval_seconds{cluster="off",job="stampede",instance="2"}', values: '0x60'}
+      - {series: 'stampede_backup_timestamp_seconds{cluster="off",job="stampede",instance="2"}', values: '0x60'}
+      - {series: 'stampede_backup_archive_interval_seconds{cluster="off",job="stampede",instance="2"}', values: '0x60'}
+      - {series: 'stampede_backup_archive_timestamp_seconds{cluster="off",job="stampede",instance="2"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 55m
+        alertname: StampedeBackupOld
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'The newest known backup is 55m 0s old, more than twice backup.interval.'
+              runbook_url: 'runbooks/StampedeBackupOld.md'
+              summary: 'Cluster c has no recent backup'
+      - eval_time: 55m
+        alertname: StampedeAuditArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'The writes of the last 55m 0s may exist only in the cluster.'
+              runbook_url: 'runbooks/StampedeAuditArchiveBehind.md'
+              summary: 'The audit archive of cluster c is behind'

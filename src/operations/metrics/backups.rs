@@ -1,0 +1,37 @@
+//! Metrics of scheduled backups and of the audit archive. Only a leader updates the timestamps, so
+//! a cluster's value is their maximum.
+
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::page::{Page, as_f64};
+use crate::operations::backup::schedule::BackupStats;
+
+pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats) -> fmt::Result {
+    let seconds = |at_ms: &AtomicU64| as_f64(at_ms.load(Ordering::Relaxed)) / 1e3;
+    page.gauge(
+        "stampede_backup_interval_seconds",
+        "Time between scheduled backups (backup.interval); 0 if there is no backup.target",
+        stats.interval.as_secs_f64(),
+    )?;
+    page.gauge(
+        "stampede_backup_timestamp_seconds",
+        "Unix time of the newest complete backup that this node saw as leader; 0 if there is none",
+        seconds(&stats.backup_at_ms),
+    )?;
+    page.gauge(
+        "stampede_backup_archive_interval_seconds",
+        "Time between writes to the audit archive (backup.archive_interval); 0 if archiving is off",
+        stats.archive_interval.as_secs_f64(),
+    )?;
+    page.gauge(
+        "stampede_backup_archive_timestamp_seconds",
+        "Unix time up to which this node, as leader, has archived every write; 0 if it never has",
+        seconds(&stats.archived_at_ms),
+    )?;
+    page.counters(
+        "stampede_backup_failures",
+        "Scheduled backups and rounds of archiving that failed",
+        [([("task", "backup")], stats.backup_failures.get()), ([("task", "archive")], stats.archive_failures.get())],
+    )
+}

@@ -1,0 +1,57 @@
+//! Start of the backup schedule.
+//!
+//! It has a thread and a runtime of its own, so that hashing, encryption and a hung target delay
+//! neither heartbeats nor clients.
+
+use std::sync::Arc;
+
+use tokio::sync::watch;
+
+use crate::operations::backup::location::Location;
+use crate::operations::backup::schedule::{BackupStats, Schedule};
+use crate::operations::backup::target::Target;
+use crate::operations::config::Config;
+use crate::operations::exit::{Code, Failure};
+use crate::transport::admin::Admin;
+
+pub(super) fn stats(config: &Config) -> Arc<BackupStats> {
+    let backup = &config.backup;
+    if backup.target.is_empty() {
+        return Arc::default();
+    }
+    Arc::new(BackupStats { interval: backup.interval, archive_interval: backup.archive_interval, ..BackupStats::default() })
+}
+
+/// Runs the schedule until `closed`, if a target is configured.
+pub(super) fn start(
+    config: &Config,
+    admin: &Admin,
+    stats: Arc<BackupStats>,
+    mut closed: watch::Receiver<bool>,
+) -> Result<(), Failure> {
+    if config.backup.target.is_empty() {
+        return Ok(());
+    }
+    let invalid = |problem| Failure::new(Code::Configuration, format!("backup.target: {problem}"), "see docs/backup.md");
+    let location: Location = config.backup.target.parse().map_err(invalid)?;
+    // Wrong S3 settings stop the start. An unavailable target does not, because it may come back.
+    if matches!(location, Location::S3 { .. }) {
+        Target::open(&location)?;
+    }
+    let schedule =
+        Schedule { source: admin.backup_source(), location, bytes_per_second: config.backup.max_rate.bytes(), stats };
+    let cannot =
+        |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");
+    let runtime = tokio::runtime::Builder::new_current_thread().thread_name("backup").enable_all().build().map_err(cannot)?;
+    let run = move || {
+        runtime.block_on(async {
+            tokio::select! {
+                () = schedule.run() => {}
+                _ = closed.wait_for(|is_closed| *is_closed) => {}
+            }
+        });
+        drop(schedule);
+        runtime.shutdown_background();
+    };
+    std::thread::Builder::new().name("backup".to_owned()).spawn(run).map(drop).map_err(cannot)
+}
