@@ -320,6 +320,25 @@ groups:
           summary: 'Storage statistics of node {{ $labels.instance }} are stale'
           description: 'The statistics were last read {{ $value | humanizeDuration }} ago. The disk is not responding.'
           runbook_url: runbooks/StampedeStorageSilent.md
+      - alert: StampedeBackupOld
+        # Only leaders update the timestamp, so the maximum counts. It is 0 until the first backup.
+        expr: time() - max by (cluster) (stampede_backup_timestamp_seconds) > 2 * max by (cluster) (stampede_backup_interval_seconds > 0)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} has no recent backup'
+          description: 'The newest known backup is {{ $value | humanizeDuration }} old, more than twice backup.interval.'
+          runbook_url: runbooks/StampedeBackupOld.md
+      - alert: StampedeAuditArchiveBehind
+        expr: time() - max by (cluster) (stampede_backup_archive_timestamp_seconds) > 120 + 2 * max by (cluster) (stampede_backup_archive_interval_seconds > 0)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The audit archive of cluster {{ $labels.cluster }} is behind'
+          description: 'The writes of the last {{ $value | humanizeDuration }} may exist only in the cluster.'
+          runbook_url: runbooks/StampedeAuditArchiveBehind.md
       - alert: StampedeDescriptorsLow
         expr: process_open_fds{job="stampede"} / process_max_fds{job="stampede"} > 0.8
         for: 10m

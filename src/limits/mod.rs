@@ -3,12 +3,14 @@
 //! The constants are grouped by layer and all re-exported here. Those in `format` are part of the
 //! on-disk format. No stored data depends on the others.
 
+mod backup;
 mod consensus;
 mod format;
 mod operations;
 mod storage;
 mod transport;
 
+pub use backup::*;
 pub use consensus::*;
 pub use format::*;
 pub use operations::*;

@@ -2,6 +2,7 @@
 //!
 //! This layer starts and stops the others. It contains no business rules and no Raft logic.
 
+pub mod backup;
 pub mod build;
 pub mod cli;
 pub mod config;

@@ -202,6 +202,9 @@ methods! {
         get_metrics "GetMetrics" "unary";
         collect_debug_files "CollectDebugFiles" "server_stream";
     }
+    "stampede.admin.v1.BackupService" {
+        read_backup "ReadBackup" "bidi_stream";
+    }
     "stampede.raft.v1.PeerService" {
         identify "Identify" "unary";
         join "Join" "unary";

@@ -6,7 +6,8 @@
 //!
 //! Services, by port:
 //! - [`issuance`]: `IssuanceService` on the client port.
-//! - [`admin`]: `AdminService`, `MemberService` and `SupportService` on the admin port.
+//! - [`admin`]: `AdminService`, `MemberService`, `SupportService` and `BackupService` on the admin
+//!   port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
 //! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
 //!   identity and the join protocol.

@@ -21,6 +21,7 @@ use tonic_health::server::HealthReporter;
 use crate::limits;
 use crate::proto;
 use crate::proto::admin::admin_service_server::AdminServiceServer;
+use crate::proto::admin::backup_service_server::BackupServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
@@ -106,7 +107,7 @@ pub async fn serve_client<N: LedgerNode>(
     Ok(())
 }
 
-/// Serves the admin port: administration, members, support, health and reflection.
+/// Serves the admin port: administration, members, support, backups, health and reflection.
 ///
 /// # Errors
 /// The listener failed.
@@ -117,10 +118,11 @@ pub async fn serve_admin(
     signals: Signals,
 ) -> Result<(), ServeError> {
     let support = SupportServiceServer::new(admin.support(node)).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let backups = BackupServiceServer::new(admin.backups()).max_decoding_message_size(limits::CALL_BYTES_MAX);
     let members = MemberServiceServer::new(admin.members()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let service = AdminServiceServer::new(admin).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let (health, others) = health_and_reflection(proto::OPERATOR_DESCRIPTORS)?;
-    let routes = others.add_service(service).add_service(members).add_service(support);
+    let routes = others.add_service(service).add_service(members).add_service(support).add_service(backups);
     #[cfg(feature = "drill-controls")]
     let routes = routes.add_service(super::admin::drill::service());
     let served = serve(listener, public_settings().add_routes(routes), signals.stop.clone());

@@ -5,6 +5,7 @@ mod harness;
 mod support;
 
 mod alerts;
+mod backup;
 mod cli;
 #[cfg(target_os = "linux")]
 mod containers;

@@ -3,6 +3,7 @@
 
 mod addresses;
 mod audit;
+mod backup;
 mod check;
 mod cluster;
 mod configuration;
@@ -174,6 +175,9 @@ enum Command {
     /// Export and verify the history of every command and its outcome
     #[command(subcommand)]
     Audit(audit::AuditCommand),
+    /// Create, list, verify and prune backups, in a folder or in S3
+    #[command(subcommand)]
+    Backup(backup::BackupCommand),
     /// Check the consistency of a running cluster
     #[command(subcommand)]
     Check(check::CheckCommand),
@@ -238,6 +242,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Refund(command) => block_on(refund::run(&global, command)),
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),
+        Command::Backup(command) => block_on(backup::run(&global, command)),
         Command::Check(command) => block_on(check::run(&global, &command)),
         Command::Webhook(command) => block_on(webhook::run(&global, command)),
         Command::Settings(command) => block_on(settings::run(&global, command)),

@@ -22,7 +22,7 @@ use std::path::PathBuf;
 pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
-pub use schema::{Advertise, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials};
+pub use schema::{Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials};
 pub use size::Size;
 pub use value::{LogFormat, LogLevel, MemberAddresses};
 

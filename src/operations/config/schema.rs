@@ -217,6 +217,26 @@ sections! {
         xendit_tokens_file: Option<PathBuf> = Kind::OptionalPath;
     }
 
+    /// Scheduled backups, taken by the leader. Use the same values on all nodes.
+    backup: Backup {
+        /// A folder that all nodes share, or s3://bucket/prefix with the credentials and endpoint
+        /// in the AWS_* environment variables. If empty, the node takes no backups.
+        /// If wrong: the node keeps serving, but logs `backup_failed`. A folder on the disk of
+        /// `node.data_dir` is lost together with the ledger.
+        target: String = Kind::BackupTarget;
+        /// Time between two backups. Nodes remove none: run `stampede backup prune`.
+        /// If wrong: if too short, the target fills up. If too long, many archived records have to
+        /// be replayed after a backup.
+        interval: Duration = millis(6 * 60 * MINUTE_MS, 1_000, 30 * 24 * 60 * MINUTE_MS);
+        /// Time between two writes of new audit records to the target; "0s" turns archiving off.
+        /// If wrong: the writes of about this long are lost together with the cluster. If too
+        /// short, the target holds very many small objects.
+        archive_interval: Duration = millis(10_000, 0, 60 * MINUTE_MS);
+        /// Most data to send per second, for backups and for the archive each; "0B" means no limit.
+        /// If wrong: if too high, a backup slows down writes. If too low, it is never up to date.
+        max_rate: Size = Kind::Size { default: Size::of(limits::BACKUP_RATE_DEFAULT), max: Size::of(limits::BACKUP_RATE_MAX) };
+    }
+
     /// Network access to this node.
     security: Security {
         /// Allows listening on non-loopback addresses, although traffic is neither encrypted nor

@@ -8,6 +8,7 @@ use serde::Deserialize;
 
 use super::input;
 use super::size::Size;
+use crate::operations::backup::location::Location;
 
 /// The values that a key accepts. Bounds are inclusive. A kind without a default is required.
 #[derive(Debug, Clone, Copy)]
@@ -42,6 +43,8 @@ pub(super) enum Kind {
     OptionalPath,
     /// `host:port`; empty stands for none.
     OptionalAddress,
+    /// A folder or `s3://bucket/prefix`; empty stands for none.
+    BackupTarget,
     Choice {
         default: &'static str,
         among: &'static [&'static str],
@@ -110,6 +113,9 @@ impl Kind {
             (Self::OptionalPath, toml::Value::String(text)) => {
                 Ok(Value::OptionalPath((!text.is_empty()).then(|| directory.join(text))))
             }
+            (Self::BackupTarget, toml::Value::String(text)) if matches!(text.parse(), Ok(Location::Folder(_))) => {
+                Ok(Value::Text(directory.join(text).display().to_string()))
+            }
             (Self::Members, toml::Value::Array(_)) => read_members(value),
             (_, toml::Value::String(text)) => self.read_text(text),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
@@ -140,6 +146,8 @@ impl Kind {
             Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
             Self::OptionalAddress => Value::Text(host_port(text)?),
+            Self::BackupTarget if text.is_empty() => Value::Text(String::new()),
+            Self::BackupTarget => Value::Text(text.parse::<Location>()?.to_string()),
             Self::Members => {
                 let table = format!("members = {text}").parse::<toml::Table>().map_err(|_| unreadable())?;
                 read_members(table.get("members").ok_or_else(unreadable)?)?
@@ -173,7 +181,7 @@ impl Kind {
             Self::Flag { default } => Some(Value::Flag(*default)),
             Self::Listen { default } => Some(Value::Listen(*default)),
             Self::OptionalPath => Some(Value::OptionalPath(None)),
-            Self::OptionalAddress => Some(Value::Text(String::new())),
+            Self::OptionalAddress | Self::BackupTarget => Some(Value::Text(String::new())),
             Self::Members => Some(Value::Members(Vec::new())),
             Self::Path => None,
         }
@@ -193,6 +201,7 @@ impl Kind {
             Self::Path => "a path".to_owned(),
             Self::OptionalPath => "a path, or nothing".to_owned(),
             Self::OptionalAddress => "host:port, or nothing".to_owned(),
+            Self::BackupTarget => "a folder, s3://bucket/prefix, or nothing".to_owned(),
             Self::Choice { among, .. } => format!("one of {}", among.join(", ")),
             Self::Members => "a list of { id, client, peer, admin, dial }".to_owned(),
         }

@@ -6,6 +6,7 @@
 //! node metrics are added up with `sum`. Values are read during the scrape, so nothing here is on
 //! the path of a request.
 
+mod backups;
 mod calls;
 mod consensus;
 mod ledger;
@@ -26,6 +27,7 @@ use prometheus_client::registry::Registry;
 
 use self::page::Page;
 pub use self::runtimes::Runtimes;
+use super::backup::schedule::BackupStats;
 use super::health::{Check, Lifecycle};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
@@ -88,6 +90,7 @@ pub struct Metrics<O> {
     pub figures: Arc<StorageStatsCache>,
     /// Updated by the peer watch.
     pub findings: SharedFindings,
+    pub backups: Arc<BackupStats>,
     /// Microseconds that each earlier scrape took.
     pub scrape_us: Histogram,
     pub lifecycle: Arc<Lifecycle>,
@@ -157,6 +160,7 @@ impl<O: Observed> Collector for Scrape<O> {
         peers::encode_timing(&mut page, &others, &self.metrics.findings.lock())?;
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
+        backups::encode(&mut page, &self.metrics.backups)?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;
         page.histogram(

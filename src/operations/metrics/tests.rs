@@ -45,6 +45,7 @@ fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorage
         log_times: Arc::default(),
         figures: Arc::default(),
         findings: Arc::default(),
+        backups: Arc::default(),
         scrape_us: Histogram::default(),
         lifecycle: Arc::default(),
         seen: Arc::new(StatusWatcher::new([1, 3])),

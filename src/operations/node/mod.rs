@@ -11,6 +11,7 @@
 //! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
 //! supervisor restarts it, and a half-working node would be worse than a stopped one.
 
+mod backups;
 pub mod fatal;
 mod join;
 mod observe;

@@ -74,6 +74,7 @@ pub(super) fn node_metrics(
         log_times: running.log.times(),
         figures: Arc::default(),
         findings: Arc::default(),
+        backups: super::backups::stats(config),
         scrape_us: Histogram::default(),
         lifecycle: running.lifecycle.clone(),
         seen: Arc::new(StatusWatcher::new(others)),

@@ -105,6 +105,7 @@ impl Ports {
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
         let service = service.completing_status(observe::complete_status(config, metrics.findings.clone()));
+        super::backups::start(config, &service, metrics.backups.clone(), close_outer.subscribe())?;
         let inside = node_internals(running, loaded, log, metrics.clone());
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });

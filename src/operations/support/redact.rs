@@ -106,6 +106,9 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     }
     add_path(places, &config.node.data_dir, "node.data_dir");
     add_path(places, &config.serials.key_file, "serials.key_file");
+    if !config.backup.target.is_empty() {
+        add_path(places, Path::new(&config.backup.target), "backup.target");
+    }
     let gateways = [
         ("gateways.midtrans_keys_file", &config.gateways.midtrans_keys_file),
         ("gateways.xendit_tokens_file", &config.gateways.xendit_tokens_file),

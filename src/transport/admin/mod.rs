@@ -3,6 +3,7 @@
 //! [`Admin`] implements `stampede.admin.v1.AdminService` for operators, auditors and drills.
 
 pub(super) mod audit_stream;
+pub mod backup;
 #[cfg(feature = "drill-controls")]
 pub(super) mod drill;
 pub(super) mod events;

@@ -2,7 +2,7 @@
 
 mod export;
 mod line;
-mod progress;
+pub(super) mod progress;
 mod verify;
 
 use std::path::PathBuf;

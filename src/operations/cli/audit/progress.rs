@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 
 use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressStyle};
 
-pub(super) enum Progress {
+pub(in crate::operations::cli) enum Progress {
     Bar(ProgressBar),
     Lines(ProgressLines),
     #[cfg(test)]
@@ -13,12 +13,12 @@ pub(super) enum Progress {
 }
 
 impl Progress {
-    pub(super) fn of_entries(what: &'static str, entries: u64) -> Self {
+    pub(in crate::operations::cli) fn of_entries(what: &'static str, entries: u64) -> Self {
         let template = "{msg} {wide_bar} {human_pos} of {human_len} entries, {eta} left";
         Self::new(what, entries, template, |done, all| format!("{} of {} entries", HumanCount(done), HumanCount(all)))
     }
 
-    pub(super) fn of_bytes(what: &'static str, bytes: u64) -> Self {
+    pub(in crate::operations::cli) fn of_bytes(what: &'static str, bytes: u64) -> Self {
         let template = "{msg} {wide_bar} {bytes} of {total_bytes}, {eta} left";
         Self::new(what, bytes, template, |done, all| format!("{} of {}", HumanBytes(done), HumanBytes(all)))
     }
@@ -38,7 +38,7 @@ impl Progress {
         Self::Bar(ProgressBar::new(of).with_style(style).with_message(what))
     }
 
-    pub(super) fn advance(&self, by: u64) {
+    pub(in crate::operations::cli) fn advance(&self, by: u64) {
         match self {
             Self::Bar(bar) => bar.inc(by),
             Self::Lines(lines) => lines.advance(by).into_iter().for_each(|line| eprintln!("{line}")),
@@ -48,14 +48,14 @@ impl Progress {
     }
 
     /// Clears the bar. Printed lines remain.
-    pub(super) fn finish(&self) {
+    pub(in crate::operations::cli) fn finish(&self) {
         if let Self::Bar(bar) = self {
             bar.finish_and_clear();
         }
     }
 }
 
-pub(super) struct ProgressLines {
+pub(in crate::operations::cli) struct ProgressLines {
     label: &'static str,
     total: u64,
     format: fn(u64, u64) -> String,

@@ -23,6 +23,7 @@
 //! BLAKE3 detects corruption on disk or in transit. It does not authenticate the peer, which would
 //! take mTLS.
 
+pub mod backup;
 mod transfer;
 
 use std::fs::{self, File};
