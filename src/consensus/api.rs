@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::domain::Reply;
+use crate::domain::{FeatureLevel, LevelTooLow, Reply};
 use crate::limits;
 use crate::storage::{LogPosition, StateDigest, StorageError};
 
@@ -91,6 +91,9 @@ pub enum SubmitError {
     /// The request may have taken effect, or may yet. Look it up by id, or retry.
     #[error("unknown: {reason}")]
     Unknown { leader: Option<u64>, reason: UnknownReason },
+    /// A command needs a higher feature level. Nothing was proposed.
+    #[error(transparent)]
+    LevelTooLow(#[from] LevelTooLow),
     /// This node has stopped. The request may have taken effect.
     #[error("the node has stopped: {0}")]
     Stopped(String),
@@ -244,6 +247,10 @@ pub struct NodeStatus {
     pub purged: Option<LogPosition>,
     /// State digest at `applied`.
     pub digest: StateDigest,
+    /// Feature level in force at `applied`.
+    pub level: FeatureLevel,
+    /// The highest feature level that this node supports.
+    pub supported_level: FeatureLevel,
     pub members: Vec<MemberStatus>,
     /// The cluster is in a joint configuration: a membership change is in progress, or a leader
     /// left one unfinished.

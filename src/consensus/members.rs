@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::domain::FeatureLevel;
 use crate::limits;
 use crate::storage::cluster::ClusterRefusal;
 
@@ -106,6 +107,11 @@ pub enum MemberError {
     Unknown(u64),
     #[error("{0}")]
     Full(String),
+    #[error(
+        "the members' ledgers differ and no majority agrees, so a new voter could outvote the correct one: find the wrong \
+         ledgers with `stampede check invariants`, and remove those members first"
+    )]
+    LedgersDisagree,
     #[error("node {node_id} is {lag} log entries behind; the limit is {}", limits::PROMOTE_LAG_ENTRIES_MAX)]
     Behind { node_id: u64, lag: u64 },
     #[error("node {0} does not answer the leader")]
@@ -114,17 +120,31 @@ pub enum MemberError {
     QuorumAtRisk(String),
     #[error("{0}")]
     Token(#[from] ClusterRefusal),
+    /// A node lacks a feature level that the change needs, or is not known to have it.
+    #[error("{0}")]
+    LevelUnsupported(String),
+    /// The level is unchanged, but some members may have pledged the new one.
+    #[error("{0}: the level is unchanged, but some nodes may already refuse the older program; finalize again")]
+    FinalizeIncomplete(String),
     /// The change may have taken effect, or may yet.
-    #[error("the membership did not change before the deadline")]
+    #[error("the change did not complete before the deadline")]
     Deadline,
     /// The change may have taken effect, or may yet.
-    #[error("the leader changed during the membership change")]
+    #[error("the leader changed during the change")]
     LeaderChanged,
     #[error("the node has stopped: {0}")]
     Stopped(String),
 }
 
 impl MemberError {
+    /// The error for a `node` whose program is too old for the cluster's `level`.
+    pub(super) fn outdated(node: &str, supported: FeatureLevel, level: FeatureLevel) -> Self {
+        Self::LevelUnsupported(format!(
+            "{node} supports only feature level {supported}, but the cluster is at level {level}: install the newer program \
+             there"
+        ))
+    }
+
     /// Whether a newly elected leader may return this error only because some members have not
     /// responded to it yet.
     pub(super) fn may_be_transient_after_election(&self) -> bool {
@@ -142,6 +162,8 @@ pub(super) struct MembershipView {
     pub(super) reachable: BTreeSet<u64>,
     /// Members whose ledger differs from the majority's (`node::tasks::divergence`).
     pub(super) diverged: BTreeSet<u64>,
+    /// The ledgers differ and no majority agrees.
+    pub(super) ledgers_disagree: bool,
     /// For each member, the number of log entries that it is not known to have.
     pub(super) lag: BTreeMap<u64, u64>,
     /// Every id assigned so far is lower than this.
@@ -218,6 +240,10 @@ impl MembershipView {
         }
         // Only a learner has to catch up first, and only if the change has not started.
         let learner = change.promotes().filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
+        // The learner may hold a copy of a wrong ledger, which would then count twice.
+        if learner.is_some() && self.ledgers_disagree {
+            return Err(MemberError::LedgersDisagree);
+        }
         let lag = learner.map(|node_id| (node_id, self.lag.get(&node_id).copied().unwrap_or(u64::MAX)));
         if let Some((node_id, lag)) = lag.filter(|(_, lag)| *lag > limits::PROMOTE_LAG_ENTRIES_MAX) {
             return Err(MemberError::Behind { node_id, lag });
@@ -246,7 +272,7 @@ impl MembershipView {
     }
 }
 
-fn format_ids(voters: &BTreeSet<u64>) -> String {
+pub(super) fn format_ids(voters: &BTreeSet<u64>) -> String {
     voters.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }
 
@@ -262,6 +288,7 @@ mod tests {
             members,
             reachable: heard.iter().copied().collect(),
             diverged: BTreeSet::new(),
+            ledgers_disagree: false,
             lag: [(9, 0)].into(),
             next_node_id: 12,
         }
@@ -321,6 +348,15 @@ mod tests {
         for change in [REMOVE_2, PROMOTE_9, MemberChange::Replace { old: 2, new: 9 }] {
             with_diverged(2).plan(change).unwrap();
         }
+    }
+
+    #[test]
+    fn disagreeing_ledgers_allow_removals_but_no_promotion() {
+        let facts = MembershipView { ledgers_disagree: true, ..facts(3, &[1, 2, 3, 9]) };
+        for change in [PROMOTE_9, MemberChange::Replace { old: 2, new: 9 }] {
+            assert_eq!(facts.plan(change), Err(MemberError::LedgersDisagree), "{change}");
+        }
+        facts.plan(REMOVE_2).unwrap();
     }
 
     #[test]

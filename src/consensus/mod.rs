@@ -9,6 +9,7 @@
 pub mod admission;
 pub mod api;
 mod health;
+pub mod levels;
 pub mod members;
 pub mod metrics;
 pub mod node;
@@ -21,6 +22,7 @@ mod read_index;
 mod types;
 
 pub use api::*;
+pub use levels::{LevelSurvey, MemberLevels, NodeLevels};
 pub use members::{MemberChange, MemberError, MemberPlan, Quorum};
 pub use metrics::Metrics;
 pub use node::{Node, StatusChanges};

@@ -9,8 +9,9 @@ use std::time::Duration;
 use futures_util::stream::BoxStream;
 
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use crate::storage::{StorageError, Vote};
 
@@ -93,4 +94,7 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         request: DigestRequest,
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
+
+    /// A peer whose program lacks this call counts as responding with level 0 throughout.
+    fn level(&self, request: LevelRequest, within: Duration) -> impl Future<Output = Result<LevelResponse, LinkError>> + Send;
 }

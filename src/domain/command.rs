@@ -1,5 +1,6 @@
 //! Ledger commands. Every command is idempotent by its natural id.
 
+use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::policy::PolicyTerms;
 use super::series::SeriesTerms;
@@ -43,4 +44,23 @@ pub enum Command {
     ExpireOrders {
         limit: u32,
     },
+}
+
+impl Command {
+    /// The lowest feature level that has this command. Below it, the command never enters the log.
+    #[must_use]
+    pub const fn level(&self) -> FeatureLevel {
+        // No wildcard, so that a new command has to declare its level.
+        match self {
+            Self::OpenSeries(_)
+            | Self::PlaceOrder { .. }
+            | Self::RecordPayment { .. }
+            | Self::CancelOrder { .. }
+            | Self::VoidOrder { .. }
+            | Self::StampDocument { .. }
+            | Self::SettleRefund { .. }
+            | Self::SetPolicy(_)
+            | Self::ExpireOrders { .. } => FeatureLevel::BASE,
+        }
+    }
 }

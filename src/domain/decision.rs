@@ -83,6 +83,8 @@ pub enum Outcome {
 /// no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Refusal {
+    #[error("the command needs a higher feature level: upgrade every node, then run `stampede upgrade finalize`")]
+    LevelTooLow,
     /// The id was used for a different request. `field` is the first that differs.
     #[error("the series exists with a different {field}")]
     SeriesReused { field: &'static str },
@@ -129,6 +131,7 @@ impl Refusal {
     #[must_use]
     pub const fn reason(self) -> &'static str {
         match self {
+            Self::LevelTooLow => "LEVEL_TOO_LOW",
             Self::SeriesReused { .. } => "SERIES_REUSED",
             Self::OrderIdReused { .. } => "ORDER_ID_REUSED",
             Self::PaymentIdReused { .. } => "PAYMENT_ID_REUSED",
@@ -155,6 +158,7 @@ impl Refusal {
     #[must_use]
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {
         let all = [
+            Self::LevelTooLow,
             Self::SeriesReused { field },
             Self::OrderIdReused { field },
             Self::PaymentIdReused { field },
@@ -188,7 +192,8 @@ impl Refusal {
     #[must_use]
     pub const fn may_pass(self) -> bool {
         match self {
-            Self::SeriesUnknown
+            Self::LevelTooLow
+            | Self::SeriesUnknown
             | Self::StockExhausted
             | Self::OrderUnknown
             | Self::RefundUnknown

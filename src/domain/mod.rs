@@ -44,6 +44,7 @@ pub mod commands;
 pub mod decision;
 pub mod invariants;
 pub mod ledger;
+pub mod level;
 pub mod names;
 pub mod order;
 pub mod payment;
@@ -55,9 +56,10 @@ pub mod stamping;
 pub mod totals;
 
 pub use command::Command;
-pub use commands::{apply, clamp_time};
+pub use commands::{apply, apply_at_level, clamp_time};
 pub use decision::{Change, Decision, Outcome, Refusal, Reply};
 pub use ledger::{LedgerView, MemoryLedger, Overlay};
+pub use level::{FeatureLevel, LevelTooLow};
 pub use names::{
     AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Percent, Place, Quantity, Rupiah,
     SeriesCode, SettlementReference, StampNumber,

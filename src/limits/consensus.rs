@@ -101,6 +101,13 @@ pub const ISOLATED_AFTER_ELECTION_TIMEOUTS: u32 = 4;
 pub const DIGEST_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a digest request. The peer may first have to apply what this node has applied.
 pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
+/// Timeout of a request for a member's feature levels, which it answers from memory.
+pub const LEVEL_SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of a member's pledge of a feature level, which takes two syncs.
+pub const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the node that initialised a cluster tries to raise its level. It covers several
+/// elections, and is too short for an operator to change the members' programs in between.
+pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A disk has stalled if writes are pending and the log has synced nothing for this long, or
 /// likewise the ledger has applied nothing. Healthy network disks pause for hundreds of
 /// milliseconds, and a new leader must be serving three seconds after the last sync.

@@ -140,6 +140,8 @@ pub mod tests {
             snapshot: None,
             purged: None,
             digest: StateDigest::default(),
+            level: crate::domain::FeatureLevel::BASE,
+            supported_level: crate::domain::FeatureLevel::LATEST,
             members: Vec::new(),
             joint: false,
             removed: false,

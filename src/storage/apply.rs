@@ -6,7 +6,7 @@ use super::codec::{AuditBodyRef, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
 use crate::domain::ledger::Edit;
-use crate::domain::{self, Change, LedgerView, OrderId, OrderState, Overlay, Place, Reply};
+use crate::domain::{self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Overlay, Place, Reply};
 
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +22,10 @@ pub struct AppliedEntry {
 }
 
 /// Applies `entry` to `overlay` and updates the position, membership, digest and audit head in
-/// `meta`. Writes nothing to disk.
+/// `meta`. The commands are decided by the rules of the feature level in `meta`. Writes nothing to
+/// disk.
+///
+/// This is for a ledger in memory, whose records have no stored form but their encoding.
 ///
 /// # Errors
 /// The view could not be read. The caller must then discard `overlay` and `meta`.
@@ -31,11 +34,25 @@ pub fn apply_entry<V: LedgerView>(
     meta: &mut LedgerMeta,
     entry: &CommittedEntry,
 ) -> Result<AppliedEntry, V::Error> {
+    apply_entry_to_stored(overlay, meta, entry, |_| None)
+}
+
+/// Like [`apply_entry`], for a ledger on disk. `take_stored` returns the bytes that a changed key
+/// has there, or `None` if this program encoded them.
+///
+/// The digest must lose exactly the bytes that it gained. Those of another version may differ from
+/// this one's encoding of the same record, for example by a field that it does not know.
+pub(super) fn apply_entry_to_stored<V: LedgerView>(
+    overlay: &mut Overlay<'_, V>,
+    meta: &mut LedgerMeta,
+    entry: &CommittedEntry,
+    mut take_stored: impl FnMut(&[u8]) -> Option<Vec<u8>>,
+) -> Result<AppliedEntry, V::Error> {
     let (mut replies, mut expired, mut cluster_outcome) = (Vec::new(), Vec::new(), None);
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
-            (replies, expired) = apply_batch(overlay, entry.position.index, batch)?;
+            (replies, expired) = apply_batch(overlay, meta.cluster.level, entry.position.index, batch)?;
             if let Some(command) = &batch.cluster {
                 let now = overlay.totals()?.ledger_time;
                 cluster_outcome = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));
@@ -51,7 +68,8 @@ pub fn apply_entry<V: LedgerView>(
     let mut records = Vec::with_capacity(edits.len());
     for edit in &edits {
         let new = EncodedRecord::of(&edit.after);
-        let old = edit.before.as_ref().filter(|before| is_stored(before)).map(|before| EncodedRecord::of(before).value);
+        let before = edit.before.as_ref().filter(|before| is_stored(before));
+        let old = before.map(|before| take_stored(&new.key).unwrap_or_else(|| EncodedRecord::of(before).value));
         meta.digest.replace(&new.key, old.as_deref(), &new.value);
         records.push(new);
     }
@@ -79,6 +97,7 @@ type Expired = (u32, Vec<OrderId>);
 
 fn apply_batch<V: LedgerView>(
     overlay: &mut Overlay<'_, V>,
+    level: FeatureLevel,
     log_index: u64,
     batch: &CommandBatch,
 ) -> Result<(Vec<Reply>, Vec<Expired>), V::Error> {
@@ -88,7 +107,7 @@ fn apply_batch<V: LedgerView>(
     }
     let (mut replies, mut all_expired) = (Vec::with_capacity(batch.commands.len()), Vec::new());
     for (offset, command) in (0..).zip(&batch.commands) {
-        let decision = domain::apply(overlay, Place { log_index, offset }, now, command)?;
+        let decision = domain::apply_at_level(overlay, level, Place { log_index, offset }, now, command)?;
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {
             all_expired.push((offset, expired));

@@ -1,7 +1,7 @@
-//! Node id allocation and join tokens.
+//! Node id allocation, join tokens and the feature level.
 //!
-//! This state belongs to the cluster, and the domain does not see it. It is stored next to the
-//! membership in the ledger's metadata and replicated through the log. Its commands and their
+//! This state belongs to the cluster, and the domain is told only the level. It is stored next to
+//! the membership in the ledger's metadata and replicated through the log. Its commands and their
 //! outcomes are audited like any others.
 //!
 //! - Each node id is allocated once. It then lies below `next_node_id` and is never reused.
@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::LedgerTime;
+use crate::domain::{FeatureLevel, LedgerTime};
 use crate::limits;
 use crate::storage::{AppliedMembership, Membership};
 
@@ -34,12 +34,17 @@ pub enum ClusterCommand {
         token: TokenId,
         joiner: JoinerId,
     },
+    /// Takes effect from the next entry. It never lowers the level.
+    RaiseLevel {
+        level: FeatureLevel,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClusterOutcome {
     TokenIssued { expires_at: LedgerTime },
     NodeAdmitted { node_id: u64 },
+    LevelRaised { level: FeatureLevel },
     Refused(ClusterRefusal),
 }
 
@@ -74,12 +79,13 @@ impl ClusterRefusal {
     }
 }
 
-/// Allocated node ids and outstanding join tokens.
+/// Allocated node ids, outstanding join tokens and the feature level in force.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterState {
     /// Greater than every id allocated so far, or 0 until the first membership change or admission.
     pub next_node_id: u64,
     pub tokens: BTreeMap<TokenId, Token>,
+    pub level: FeatureLevel,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,6 +124,10 @@ impl ClusterState {
         let outcome = match *command {
             ClusterCommand::IssueToken { token, secret, valid_for_ms } => self.issue(token, secret, valid_for_ms, now),
             ClusterCommand::AdmitNode { token, joiner } => self.admit(token, joiner, membership, now),
+            ClusterCommand::RaiseLevel { level } => {
+                self.level = self.level.max(level);
+                Ok(ClusterOutcome::LevelRaised { level: self.level })
+            }
         };
         outcome.unwrap_or_else(ClusterOutcome::Refused)
     }
@@ -251,6 +261,14 @@ mod tests {
         apply(issue(3), NOW);
         assert_eq!(apply(admit(3, 3), LedgerTime(1_500)), refused(ClusterRefusal::TokenUnknown), "it has expired and is gone");
         assert_eq!(apply(admit(1, 1), LedgerTime(9_000)), admitted(4), "the node may have missed the response");
+    }
+
+    #[test]
+    fn level_never_falls() {
+        let mut state = ClusterState::default();
+        let mut raise = |level| state.apply(&ClusterCommand::RaiseLevel { level: FeatureLevel(level) }, None, NOW);
+        let at = |level| ClusterOutcome::LevelRaised { level: FeatureLevel(level) };
+        assert_eq!([raise(1), raise(3), raise(2)], [at(1), at(3), at(3)]);
     }
 
     #[test]

@@ -20,28 +20,29 @@
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
 
 use super::codec::corrupt;
 use super::files::{create_dir, create_dir_durably, io, list_dir, read_file, replace_file, sync_dir};
 use super::format::check_format;
-pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN};
+pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
+use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
 use super::{DiskStats, LedgerMeta, LedgerStore, LogState, RocksLedger, RocksLog, StorageError, crash_point};
+use crate::domain::FeatureLevel;
 pub use crate::proto::storage::NodeIdentity;
 
 #[doc(hidden)]
 pub use crate::aliases::storage_data_dir::*;
 
-const NODE: &str = "NODE";
 const JOINER: &str = "JOINER";
 
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
-    identity: Mutex<NodeIdentity>,
+    identity: Arc<IdentityFile>,
     /// The kernel releases the lock after a crash.
     lock: File,
 }
@@ -66,13 +67,13 @@ impl DataDir {
         create_dir_durably(path)?;
         let lock = lock(path)?;
         let found = read_file(&path.join(NODE))?.map(|bytes| decode_identity_of_node(path, &bytes, node_id)).transpose()?;
-        let data = Self { path: path.to_owned(), identity: Mutex::new(found.clone().unwrap_or_default()), lock };
+        let identity = Arc::new(IdentityFile::new(path, found.clone().unwrap_or_default()));
+        let data = Self { path: path.to_owned(), identity, lock };
         match found {
             None => data.create(node_id)?,
-            Some(found) => {
-                // Upgrade the format version before any data is written in the new format.
-                let present = NodeIdentity { format_version: FORMAT_VERSION, ..found };
-                data.replace_identity(&mut data.identity_lock(), present, || ())?;
+            Some(_) => {
+                // Upgrades format 3. Only a rise of the feature level goes beyond format 4.
+                data.identity.pledge(FeatureLevel::BASE)?;
                 data.remove_joiner_file()?;
             }
         }
@@ -122,11 +123,9 @@ impl DataDir {
         // Make the directory entries durable before `NODE`, which requires them.
         sync_dir(&self.log_path())?;
         sync_dir(&self.path)?;
-        let new = NodeIdentity { format_version: FORMAT_VERSION, node_id, ..NodeIdentity::default() };
-        let before_rename = || crash_point::reach("data_dir.create.before_identity");
-        replace_file(&self.path, NODE, &new.encode_to_vec(), before_rename)?;
+        let new = NodeIdentity { format_version: format_of(FeatureLevel::BASE), node_id, ..NodeIdentity::default() };
+        self.identity.update(|_| Ok(new), || crash_point::reach("data_dir.create.before_identity"))?;
         crash_point::reach("data_dir.create.after_identity");
-        *self.identity_lock() = new;
         Ok(())
     }
 
@@ -172,7 +171,7 @@ impl DataDir {
     /// `cluster_id` is empty until [`Self::set_cluster`] is called.
     #[must_use]
     pub fn identity(&self) -> NodeIdentity {
-        self.identity_lock().clone()
+        self.identity.get()
     }
 
     /// Durably binds the directory to a cluster. Idempotent for the same cluster.
@@ -180,23 +179,22 @@ impl DataDir {
     /// # Errors
     /// [`StorageError::Unusable`] if the directory belongs to another cluster.
     pub fn set_cluster(&self, cluster_id: &str, cluster_name: &str) -> Result<(), StorageError> {
-        let mut identity = self.identity_lock();
-        if !identity.cluster_id.is_empty() && identity.cluster_id != cluster_id {
-            let message = format!("{} belongs to cluster {}, not {cluster_id}", self.path.display(), identity.cluster_id);
-            return Err(StorageError::Unusable(message));
-        }
-        let bound =
-            NodeIdentity { cluster_id: cluster_id.to_owned(), cluster_name: cluster_name.to_owned(), ..identity.clone() };
-        self.replace_identity(&mut identity, bound, || crash_point::reach("data_dir.set_cluster.before_rename"))?;
+        let bind = |old: NodeIdentity| {
+            if !old.cluster_id.is_empty() && old.cluster_id != cluster_id {
+                let message = format!("{} belongs to cluster {}, not {cluster_id}", self.path.display(), old.cluster_id);
+                return Err(StorageError::Unusable(message));
+            }
+            Ok(NodeIdentity { cluster_id: cluster_id.to_owned(), cluster_name: cluster_name.to_owned(), ..old })
+        };
+        self.identity.update(bind, || crash_point::reach("data_dir.set_cluster.before_rename"))?;
         crash_point::reach("data_dir.set_cluster.after_rename");
-        drop(identity);
         self.remove_joiner_file()
     }
 
     /// Removes `JOINER` once the node has an id and a cluster. The file must not outlive the other
     /// data: a directory that contains only `JOINER` would look as if it had never been used.
     fn remove_joiner_file(&self) -> Result<(), StorageError> {
-        if self.identity_lock().cluster_id.is_empty() {
+        if self.identity().cluster_id.is_empty() {
             return Ok(());
         }
         match std::fs::remove_file(self.path.join(JOINER)) {
@@ -222,7 +220,11 @@ impl DataDir {
         let log = RocksLog::open(&self.log_path())?;
         let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
         check_no_gap(&log.read_state()?, &ledger.meta())?;
-        Ok((log, ledger))
+        // A ledger that was put here offline may be of a higher level than the directory.
+        let level = ledger.meta().cluster.level;
+        check_format(&self.ledger_path().display().to_string(), format_of(level))?;
+        self.identity.pledge(level)?;
+        Ok((log, ledger.in_directory(self.identity.clone())))
     }
 
     /// Checks for the files that RocksDB and the ledger would otherwise silently recreate as empty.
@@ -238,24 +240,6 @@ impl DataDir {
             return missing("write-ahead log in log/");
         }
         Ok(())
-    }
-
-    fn replace_identity(
-        &self,
-        identity: &mut NodeIdentity,
-        new: NodeIdentity,
-        before_rename: impl FnOnce(),
-    ) -> Result<(), StorageError> {
-        if new != *identity {
-            replace_file(&self.path, NODE, &new.encode_to_vec(), before_rename)?;
-            *identity = new;
-        }
-        Ok(())
-    }
-
-    fn identity_lock(&self) -> MutexGuard<'_, NodeIdentity> {
-        // The value is replaced whole, after the write, so a panic elsewhere leaves it valid.
-        self.identity.lock()
     }
 }
 

@@ -20,6 +20,7 @@ mod diagnostics;
 pub mod digest;
 mod files;
 mod format;
+mod identity_file;
 pub mod keys;
 pub mod ledger;
 pub mod log;
@@ -41,7 +42,7 @@ pub use ledger::{DueTotal, LedgerScan, Page, RefundsDue, RocksLedger, RocksView}
 pub use log::RocksLog;
 pub use stats::{DiskStats, StoreStats};
 
-use crate::domain::{Command, LedgerTime, LedgerView, Reply};
+use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView, Reply};
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
 
 #[doc(hidden)]
@@ -176,7 +177,7 @@ pub struct LedgerMeta {
     pub digest: StateDigest,
     /// The hash of the newest audit record.
     pub audit_head: AuditHash,
-    /// Join tokens and allocated node ids.
+    /// Join tokens, allocated node ids and the feature level.
     pub cluster: ClusterState,
 }
 
@@ -201,6 +202,17 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
 
     /// The metadata as of the last apply or install.
     fn meta(&self) -> LedgerMeta;
+
+    /// The highest feature level that this program can store and apply.
+    fn supported_level(&self) -> FeatureLevel;
+
+    /// The level that a program must support to open this node's data.
+    fn pledged_level(&self) -> FeatureLevel;
+
+    /// Durably raises [`Self::pledged_level`] to `level`. Call it before the log or the ledger
+    /// receives anything of that level. Fails with [`StorageError::Unusable`] above
+    /// [`Self::supported_level`].
+    fn pledge_level(&self, level: FeatureLevel) -> impl Future<Output = Result<(), StorageError>> + Send;
 
     /// Applies consecutive entries in one atomic write. Returns one vector of replies per entry.
     fn apply(&self, entries: Vec<CommittedEntry>) -> impl Future<Output = Result<Vec<Vec<Reply>>, StorageError>> + Send;

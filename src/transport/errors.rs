@@ -82,6 +82,7 @@ reasons! {
     /// A field violates a limit. Nothing was proposed.
     InvalidField "INVALID_FIELD" InvalidArgument None;
     // Refusals by the ledger, in order of precedence.
+    LevelTooLow "LEVEL_TOO_LOW" FailedPrecondition None;
     SeriesReused "SERIES_REUSED" AlreadyExists None;
     OrderIdReused "ORDER_ID_REUSED" AlreadyExists None;
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
@@ -117,6 +118,8 @@ reasons! {
     MembersFull "MEMBERS_FULL" FailedPrecondition None;
     MemberBehind "MEMBER_BEHIND" FailedPrecondition None;
     QuorumAtRisk "QUORUM_AT_RISK" FailedPrecondition None;
+    LedgersDisagree "LEDGERS_DISAGREE" FailedPrecondition None;
+    LevelUnsupported "LEVEL_UNSUPPORTED" FailedPrecondition None;
     // Peer calls.
     SameNode "SAME_NODE" PermissionDenied None;
     OtherCluster "OTHER_CLUSTER" PermissionDenied None;
@@ -140,6 +143,7 @@ reasons! {
     StorageFailed "STORAGE_FAILED" Internal Unknown;
     NodeStopped "NODE_STOPPED" Unavailable Unknown;
     InitIncomplete "INIT_INCOMPLETE" Unavailable Unknown;
+    FinalizeIncomplete "FINALIZE_INCOMPLETE" Unavailable Unknown;
 }
 
 /// API error, before it is converted for the wire.
@@ -195,6 +199,7 @@ impl Failure {
     #[must_use]
     pub fn refused(refusal: Refusal, receipt: Option<v1::Receipt>) -> Self {
         let reason = match refusal {
+            Refusal::LevelTooLow => Reason::LevelTooLow,
             Refusal::SeriesReused { .. } => Reason::SeriesReused,
             Refusal::OrderIdReused { .. } => Reason::OrderIdReused,
             Refusal::PaymentIdReused { .. } => Reason::PaymentIdReused,
@@ -346,6 +351,7 @@ impl From<&SubmitError> for Failure {
             SubmitError::Retry { reason, .. } => (*reason).into(),
             SubmitError::Unknown { reason: UnknownReason::Deadline, .. } => Reason::OutcomeUnknown,
             SubmitError::Unknown { reason: UnknownReason::LeaderChanged, .. } => Reason::LeaderChanged,
+            SubmitError::LevelTooLow(_) => Reason::LevelTooLow,
             SubmitError::Stopped(_) => Reason::NodeStopped,
         };
         Self::new(reason, error.to_string())
@@ -396,6 +402,9 @@ impl From<MemberError> for Failure {
             MemberError::Behind { .. } | MemberError::Silent(_) => Reason::MemberBehind,
             MemberError::QuorumAtRisk(_) => Reason::QuorumAtRisk,
             MemberError::Token(_) => Reason::TokenRefused,
+            MemberError::LedgersDisagree => Reason::LedgersDisagree,
+            MemberError::LevelUnsupported(_) => Reason::LevelUnsupported,
+            MemberError::FinalizeIncomplete(_) => Reason::FinalizeIncomplete,
             MemberError::Deadline => Reason::OutcomeUnknown,
             MemberError::LeaderChanged => Reason::LeaderChanged,
             MemberError::Stopped(_) => Reason::NodeStopped,
@@ -484,6 +493,7 @@ mod tests {
     #[test]
     fn refusal_keeps_its_name_and_has_no_effect() {
         let refusals = [
+            Refusal::LevelTooLow,
             Refusal::SeriesReused { field: "capacity" },
             Refusal::OrderIdReused { field: "quantity" },
             Refusal::PaymentIdReused { field: "amount_idr" },

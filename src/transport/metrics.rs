@@ -195,6 +195,8 @@ methods! {
         promote_member "PromoteMember" "unary";
         remove_member "RemoveMember" "unary";
         replace_member "ReplaceMember" "unary";
+        get_upgrade_status "GetUpgradeStatus" "unary";
+        finalize_upgrade "FinalizeUpgrade" "unary";
     }
     "stampede.admin.v1.SupportService" {
         get_log_level "GetLogLevel" "unary";
@@ -217,6 +219,7 @@ methods! {
         propose "Propose" "unary";
         read_index "ReadIndex" "unary";
         digest "Digest" "unary";
+        level "Level" "unary";
     }
 }
 

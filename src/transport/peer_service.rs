@@ -13,13 +13,14 @@ use tonic::{Code, Request, Response, Status, Streaming};
 
 use super::peers::ClusterIdentity;
 use crate::consensus::MemberError;
+use crate::domain::FeatureLevel;
 use crate::proto::raft::peer_service_server::PeerService;
 use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest, DigestResponse,
-    IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse, admit_response,
+    IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse, admit_response,
 };
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
@@ -65,15 +66,20 @@ impl Peers {
         if self.identity.has_other_serial_key(&request.serial_key_check) && self.node.status().leads() {
             return Err(Failure::new(Reason::OtherSerialKey, "the joining node has a different serial key from the leader"));
         }
-        let AdmitRequest { secret, peer_address, client_address, .. } = request;
+        let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
+        let supported = FeatureLevel(supported_level);
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let result = match self.node.admit(token, &secret, joiner, addresses, within).await {
+        let result = match self.node.admit(token, &secret, joiner, addresses, supported, within).await {
             Ok(node_id) => admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name }),
             Err(MemberError::NotLeader { leader }) => {
                 let members = self.node.status().members;
                 let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
                 let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
                 admit_response::Result::AskLeader(AskLeader { peer_address })
+            }
+            // A program of level 0 would retry a reason that it does not know forever.
+            Err(MemberError::LevelUnsupported(message)) if supported == FeatureLevel::BASE => {
+                return Err(Failure::new(Reason::TokenRefused, format!("{message} ({})", Reason::LevelUnsupported.name())));
             }
             Err(error) => return Err(error.into()),
         };
@@ -238,6 +244,17 @@ impl PeerService for Peers {
             })
             .await
     }
+
+    async fn level(&self, request: Request<LevelRequest>) -> Result<Response<LevelResponse>, Status> {
+        self.calls
+            .level
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(self.node.on_level(request.into_inner()).await.map_err(Failure::from)?))
+            })
+            .await
+    }
+
     async fn digest(&self, request: Request<DigestRequest>) -> Result<Response<DigestResponse>, Status> {
         self.calls
             .digest

@@ -18,4 +18,6 @@ mod september_2024;
 mod start;
 mod supervised;
 mod unsent;
+#[cfg(feature = "drill-controls")]
+mod upgrade;
 mod webhooks;

@@ -14,6 +14,7 @@ const STORED: &str = include_str!("../../proto/stampede/storage/v1/storage.proto
 fn refusals() -> Vec<Refusal> {
     let field = "";
     let all = vec![
+        Refusal::LevelTooLow,
         Refusal::SeriesReused { field },
         Refusal::OrderIdReused { field },
         Refusal::PaymentIdReused { field },
@@ -43,7 +44,7 @@ fn refusals() -> Vec<Refusal> {
             Refusal::SeriesUnknown | Refusal::StockExhausted | Refusal::OrderUnknown | Refusal::RefundUnknown => {}
             Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
             Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed => {}
-            Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped => {}
+            Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
         }
     }
     all
@@ -94,7 +95,9 @@ fn protos_list_refusals_in_precedence_order() {
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
     let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
-    for refusal in refusals() {
+    // The level is checked for every command alike, so the file's header documents it.
+    assert!(OPERATORS.contains(Refusal::LevelTooLow.reason()));
+    for refusal in refusals().into_iter().filter(|refusal| *refusal != Refusal::LevelTooLow) {
         let told = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
         assert!(told, "no method documents {}", refusal.reason());
     }

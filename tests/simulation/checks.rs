@@ -227,6 +227,8 @@ mod tests {
     use openraft::AsyncRuntime;
     use openraft_rt_sim::SimRuntime;
 
+    use stampede::domain::FeatureLevel;
+
     use super::*;
 
     fn status(term: u64, voted_for: u64, leader: Option<u64>) -> NodeStatus {
@@ -243,6 +245,8 @@ mod tests {
             snapshot: None,
             purged: None,
             digest: StateDigest::default(),
+            level: FeatureLevel::BASE,
+            supported_level: FeatureLevel::LATEST,
             members: Vec::new(),
             joint: false,
             removed: false,

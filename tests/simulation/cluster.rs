@@ -11,6 +11,7 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede::consensus::{Node, NodeSettings, NodeStatus};
+use stampede::limits;
 use stampede::proto::storage::MemberNode;
 
 use crate::checks::Checks;
@@ -68,7 +69,7 @@ impl Cluster {
         let network = Network::new(world.clone(), swarm.network.clone());
         let machine = |node_id| Machine {
             log: SimLog::new(world.clone(), node_id, swarm.disk.clone()),
-            ledger: SimLedger::new(world.clone(), checks.clone(), node_id, swarm.disk.clone()),
+            ledger: SimLedger::new(world.clone(), checks.clone(), node_id, swarm.disk.clone(), swarm.supported_level),
             power: Power::Off,
             clock_offset_ms: Arc::default(),
             disk_low: false,
@@ -169,6 +170,12 @@ impl Cluster {
         if let Err(error) = node.initialize(members.to_vec()).await {
             self.world.violate("StartFailed", format!("initialize: {error}"));
         }
+        // As `init` does. It races with the faults, which may leave the cluster at level 0.
+        let world = self.world.clone();
+        SimRuntime::spawn(async move {
+            let raised = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await;
+            trace!(world, "initial level: {raised:?}");
+        });
     }
 
     /// Cuts a node's power, even while it is starting.

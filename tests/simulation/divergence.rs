@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use stampede::consensus::{Consistency, ReadError, RetryReason, SubmitError};
+use stampede::consensus::{Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError};
 use stampede::domain::{Command, OrderId};
 use stampede::limits;
+use stampede::storage::LedgerStore as _;
 
-use crate::cluster::{Cluster, NODES};
+use crate::cluster::{Cluster, NODES, SPARE};
 use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
+use crate::members::{at_leader, joins};
 use crate::swarm::Swarm;
 use crate::world::{elapsed, sleep};
 
@@ -22,7 +24,7 @@ async fn ask(cluster: &Cluster, node_id: u64) -> (Result<(), SubmitError>, Resul
     (written.map(drop), read.map(drop))
 }
 
-async fn serves(cluster: &Cluster, node_id: u64) -> bool {
+pub async fn serves(cluster: &Cluster, node_id: u64) -> bool {
     ask(cluster, node_id).await == (Ok(()), Ok(()))
 }
 
@@ -83,4 +85,46 @@ fn without_an_agreeing_majority_all_nodes_serve_and_report_it() {
             assert!(serves(&cluster, node_id).await, "node {node_id}");
         }
     });
+}
+
+/// The leader's ledger is wrong, one follower's is right, and the third node is lost. A replacement
+/// with a copy of the leader's would outvote the only correct ledger.
+#[test]
+fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
+    let purges = |swarm: &mut Swarm| (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+    for seed in 0..3 {
+        run_scenario(seed, purges, |cluster, _workload| async move {
+            let (wrong, _) = leader_and_term(&cluster);
+            let [right, lost] = others(wrong)[..] else { unreachable!("three nodes") };
+            sleep(A_WHILE).await;
+            cluster.retire(lost);
+            cluster.ledger(wrong).diverge_consistently();
+            for _ in 0..20 {
+                assert!(serves(&cluster, wrong).await, "seed {seed}");
+            }
+            sleep(NOTICED_WITHIN).await;
+            assert_eq!(found(&cluster), vec![(Vec::new(), true); 2], "seed {seed}");
+            let (leader, _) = cluster.node(wrong).expect("it runs");
+            assert!(leader.status().leads() && leader.status().purged.is_some(), "seed {seed}: a new node needs a snapshot");
+
+            assert!(joins(&cluster).await, "seed {seed}");
+            sleep(NOTICED_WITHIN).await;
+            let replaced = leader.change_members(MemberChange::Replace { old: lost, new: SPARE }, false, A_WHILE).await;
+            sleep(NOTICED_WITHIN).await;
+            assert!(serves(&cluster, right).await, "seed {seed}: the correct ledger was outvoted");
+            assert_eq!(replaced, Err(MemberError::LedgersDisagree), "seed {seed}");
+            assert_eq!(cluster.ledger(SPARE).meta().applied, None, "seed {seed}: it was sent no snapshot");
+
+            // The runbook's repair: remove the lost and the wrong member, then grow again.
+            let changes = [lost, wrong].map(|node_id| MemberChange::Remove { node_id });
+            for change in changes.into_iter().chain([MemberChange::Promote { node_id: SPARE }]) {
+                let make = |node: crate::cluster::SimNode| async move { node.change_members(change, false, A_WHILE).await };
+                at_leader(&cluster, make).await.expect("no violation");
+            }
+            cluster.retire(wrong);
+            sleep(NOTICED_WITHIN).await;
+            assert_eq!(found(&cluster), vec![(Vec::new(), false); 2], "seed {seed}");
+            assert_eq!(cluster.ledger(SPARE).contents(), cluster.ledger(right).contents(), "seed {seed}");
+        });
+    }
 }

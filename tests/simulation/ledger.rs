@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
 use stampede::domain::{
-    Change, DocumentDigest, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay, Payment, PaymentName, Place, Policy,
-    Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
+    Change, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay, Payment, PaymentName,
+    Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use stampede::storage::audit::{Chain, Replay};
 use stampede::storage::digest::EncodedRecord;
@@ -50,6 +50,10 @@ struct State {
     recent: VecDeque<(u64, StateDigest)>,
     /// A test changed this ledger on purpose, so its divergence is not a violation.
     is_changed: bool,
+    /// The highest level of the installed program.
+    supported: FeatureLevel,
+    /// Durable at once.
+    pledged: FeatureLevel,
 }
 
 /// One apply.
@@ -94,7 +98,7 @@ fn compute_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
 
 impl SimLedger {
     /// An empty ledger, and the first incarnation's handle on it.
-    pub fn new(world: World, checks: Checks, node_id: u64, faults: DiskFaults) -> Self {
+    pub fn new(world: World, checks: Checks, node_id: u64, faults: DiskFaults, supported: FeatureLevel) -> Self {
         let state = State {
             incarnation: 0,
             now: SimSnapshot::default(),
@@ -103,6 +107,8 @@ impl SimLedger {
             snapshot: None,
             recent: VecDeque::new(),
             is_changed: false,
+            supported,
+            pledged: FeatureLevel::BASE,
         };
         let state = Arc::new(Mutex::new(state));
         Self { world, checks, node_id, incarnation: 0, faults: Arc::new(Mutex::new(faults)), state }
@@ -164,6 +170,47 @@ impl SimLedger {
         state.is_changed = true;
     }
 
+    /// Adds a record that no command wrote, with a digest to match, as a faulty rule would. A
+    /// snapshot of this ledger passes every verification.
+    pub fn diverge_consistently(&self) {
+        let terms = PolicyTerms::new(1, 50, 60_000).unwrap();
+        let (set, set_at) = (Place { log_index: 1, offset: 0 }, LedgerTime(1));
+        let mut state = self.lock();
+        let Ok(totals) = state.now.records.totals();
+        let (before, after) = (Change::Totals(totals.clone()), Change::Totals(Totals { policy_version: 1, ..totals }));
+        let before = EncodedRecord::of(&before);
+        state.now.meta.digest.remove(&before.key, &before.value);
+        for change in [Change::Policy(Policy { terms, set, set_at }), after] {
+            let record = EncodedRecord::of(&change);
+            state.now.meta.digest.add(&record.key, &record.value);
+            Arc::make_mut(&mut state.now.records).absorb(change);
+        }
+        let digest = state.now.meta.digest;
+        state.recent.back_mut().expect("something was applied").1 = digest;
+        state.is_changed = true;
+        state.flushed = state.now.clone();
+        state.unflushed.clear();
+    }
+
+    /// Installs a program that supports `level` on a stopped node. Returns false, and keeps the
+    /// present program, if that one would refuse the disk.
+    pub fn install_program(&self, level: FeatureLevel) -> bool {
+        let mut state = self.lock();
+        let opens = state.pledged <= level;
+        if opens {
+            state.supported = level;
+        }
+        opens
+    }
+
+    /// Checks that an older program could not open this ledger and misread it.
+    fn check_pledged(&self, state: &State) {
+        let (level, pledged) = (state.now.meta.cluster.level, state.pledged);
+        if level > pledged {
+            self.world.violate("LevelNotPledged", format!("n{} holds level {level} and has pledged {pledged}", self.node_id));
+        }
+    }
+
     /// Every record, for the checks.
     pub fn contents(&self) -> MemoryLedger {
         MemoryLedger::clone(&self.lock().now.records)
@@ -204,6 +251,25 @@ impl LedgerStore for SimLedger {
         self.lock().now.meta.clone()
     }
 
+    fn supported_level(&self) -> FeatureLevel {
+        self.lock().supported
+    }
+
+    fn pledged_level(&self) -> FeatureLevel {
+        self.lock().pledged
+    }
+
+    async fn pledge_level(&self, level: FeatureLevel) -> Result<(), StorageError> {
+        sleep(self.world.micros(RngStream::Disk, self.faults().sync)).await;
+        let mut state = self.alive("pledging a level")?;
+        if level > state.supported {
+            return Err(StorageError::Unusable(format!("level {level} is not supported")));
+        }
+        trace!(self.world, "n{} pledged level {level}", self.node_id);
+        state.pledged = state.pledged.max(level);
+        Ok(())
+    }
+
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
         self.maybe_stall().await;
         let mut state = self.alive("applying")?;
@@ -241,6 +307,7 @@ impl LedgerStore for SimLedger {
             state.unflushed.push(Applied { changes: all_changes, audit: all_audit, meta: now.meta.clone() });
         }
         state.now = now;
+        self.check_pledged(&state);
         Ok(all_replies)
     }
 
@@ -295,6 +362,7 @@ impl LedgerStore for SimLedger {
         self.world.count("snapshots installed");
         self.checks.installed(self.node_id, index(&snapshot.meta), snapshot.meta.digest);
         state.now = twins::installed(snapshot.clone());
+        self.check_pledged(&state);
         state.flushed = state.now.clone();
         state.unflushed.clear();
         state.recent.clear();

@@ -21,6 +21,7 @@ mod disk;
 mod divergence;
 mod leadership_transfer;
 mod ledger;
+mod levels;
 mod low_disks;
 mod members;
 mod net;

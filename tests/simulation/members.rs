@@ -10,8 +10,10 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede::consensus::{MemberChange, MemberError, MemberPlan};
+use stampede::domain::FeatureLevel;
 use stampede::limits;
 use stampede::proto::storage::MemberNode;
+use stampede::storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
 use crate::directed::{A_WHILE, leader_and_term, others, run_scenario};
@@ -52,25 +54,27 @@ pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duratio
     }
 }
 
-/// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.
-async fn joins(cluster: &Cluster) -> bool {
+/// Issues the token of [`SPARE`]. Returns false if the run is over.
+pub async fn issue_token(cluster: &Cluster) -> bool {
     let secret = *blake3::hash(SECRET).as_bytes();
-    let Some(_) =
-        at_leader(
-            cluster,
-            |node| async move { node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await },
-        )
-        .await
-    else {
-        return false;
-    };
+    let issue = |node: SimNode| async move { node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await };
+    at_leader(cluster, issue).await.is_some()
+}
+
+/// Presents the token of [`SPARE`] once, for a program that supports `supported`.
+pub async fn admit(node: SimNode, supported: FeatureLevel) -> Result<u64, MemberError> {
     let addresses =
         MemberNode { node_id: 0, peer_address: format!("n{SPARE}:peer"), client_address: format!("n{SPARE}:client") };
-    let admit = |node: SimNode| {
-        let addresses = addresses.clone();
-        async move { node.admit(TOKEN, SECRET, JOINER, addresses, TIMEOUT).await }
-    };
-    let Some(node_id) = at_leader(cluster, admit).await else { return false };
+    node.admit(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
+}
+
+/// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.
+pub async fn joins(cluster: &Cluster) -> bool {
+    if !issue_token(cluster).await {
+        return false;
+    }
+    let supported = cluster.ledger(SPARE).supported_level();
+    let Some(node_id) = at_leader(cluster, |node| admit(node, supported)).await else { return false };
     if node_id != SPARE {
         cluster.world.violate("IdMintedTwice", format!("the first id to be minted is {SPARE}, it was {node_id}"));
         return false;
@@ -105,7 +109,7 @@ async fn swap(node: SimNode, change: MemberChange) -> Result<MemberPlan, MemberE
 }
 
 /// Retries `ask` on the current leader until it succeeds. Returns `None` if the run is over.
-async fn at_leader<T, F>(cluster: &Cluster, ask: impl Fn(SimNode) -> F) -> Option<T>
+pub async fn at_leader<T, F>(cluster: &Cluster, ask: impl Fn(SimNode) -> F) -> Option<T>
 where
     F: Future<Output = Result<T, MemberError>>,
 {

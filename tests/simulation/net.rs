@@ -17,8 +17,9 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 use prost::Message;
 use stampede::consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
 use stampede::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use stampede::storage::Vote;
 use tokio::sync::{mpsc, oneshot};
@@ -405,5 +406,9 @@ impl PeerLink for SimLink {
     }
     async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
         self.call("digest", request, within, move |node, request| async move { node.on_digest(request, within).await }).await
+    }
+
+    async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {
+        self.call("level", request, within, move |node, request| async move { node.on_level(request).await }).await
     }
 }

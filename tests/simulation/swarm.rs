@@ -8,6 +8,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use stampede::consensus::Safeguard;
+use stampede::domain::FeatureLevel;
 
 use crate::cluster::NODES;
 use crate::world::{RngStream, World};
@@ -114,6 +115,8 @@ pub struct Swarm {
     pub entries_in_flight_max: usize,
     /// The member that [`SPARE`](crate::cluster::SPARE) replaces during the run.
     pub replaces: Option<u64>,
+    /// The highest feature level of the program that the nodes start with.
+    pub supported_level: FeatureLevel,
     /// A safeguard to turn off. Production never does.
     pub without: Option<Safeguard>,
 }
@@ -189,6 +192,7 @@ impl Swarm {
                 append_entries_max: rng.random_range(1..64),
                 entries_in_flight_max: rng.random_range(1..=4),
                 replaces: None,
+                supported_level: FeatureLevel::LATEST,
                 without: None,
             }
         })

@@ -336,6 +336,7 @@ impl Workload {
                 }
                 all(Answer::NotDone)
             }
+            Err(SubmitError::LevelTooLow(error)) => panic!("the workload has only commands of level 0: {error}"),
             Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => all(Answer::Unknown),
         }
     }

@@ -3,12 +3,14 @@
 use std::path::Path;
 
 use rocksdb::{DB, Options};
-use stampede::domain::Outcome;
+use stampede::domain::{FeatureLevel, LedgerTime, Outcome};
 use stampede::storage::audit::{AuditBody, Chain, Replay, ReplayError};
 use stampede::storage::codec::{decode_audit_record, encode_audit_record};
-use stampede::storage::{LedgerStore, RocksLedger, StorageError, keys};
+use stampede::storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, StorageError, keys,
+};
 
-use crate::support::{Twin, assert_sound, entries, open_ledger};
+use crate::support::{Twin, assert_sound, entries, open_ledger, position};
 
 fn history(ledger: &RocksLedger) -> Result<Vec<Vec<u8>>, StorageError> {
     let (view, mut all) = (ledger.view(), Vec::new());
@@ -150,4 +152,24 @@ async fn replay_reports_forged_outcome_with_position() {
         }
         other => panic!("the outcome is forged: {other:?}"),
     }
+}
+
+pub(crate) fn raise_level(index: u64, level: FeatureLevel) -> CommittedEntry {
+    let batch = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level });
+    CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
+}
+
+#[tokio::test]
+async fn replay_follows_the_level_and_stops_at_one_that_it_lacks() {
+    let dir = tempfile::tempdir().unwrap();
+    let (ledger, beyond) = (open_ledger(dir.path()).unwrap(), FeatureLevel(FeatureLevel::LATEST.0 + 1));
+    let mut all = entries(5, 30);
+    (all[10], all[29]) = (raise_level(10, FeatureLevel::ONE), raise_level(29, beyond));
+    ledger.apply(all).await.unwrap();
+    let (records, mut replay) = (history(&ledger).unwrap(), Replay::default());
+    for (index, record) in records[..29].iter().enumerate() {
+        replay.feed(record).unwrap();
+        assert_eq!(replay.meta().cluster.level, FeatureLevel(u32::from(index >= 10)), "entry {index}");
+    }
+    assert_eq!(replay.feed(&records[29]), Err(ReplayError::LevelUnsupported { index: 29, level: beyond }));
 }

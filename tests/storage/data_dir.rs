@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
+use stampede::domain::FeatureLevel;
 use stampede::storage::data_dir::{DataDir, FORMAT_VERSION, NodeIdentity};
 use stampede::storage::{LedgerStore, LogStore, LogWrite, StorageError, Vote};
 
@@ -40,8 +41,8 @@ fn directory_is_bound_to_node_and_cluster() {
 fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (format_version, told) in [
-        (FORMAT_VERSION + 1, "has format 5, but this program supports only formats 3 to 4"),
-        (2, "has format 2, but this program supports only formats 3 to 4"),
+        (FORMAT_VERSION + 1, "has format 6, but this program supports only formats 3 to 5"),
+        (2, "has format 2, but this program supports only formats 3 to 5"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();
@@ -58,12 +59,30 @@ fn previous_format_is_upgraded_on_open() {
     let (cluster_id, cluster_name) = ("c-1".to_owned(), "rush".to_owned());
     let old = NodeIdentity { format_version: 3, node_id: 1, cluster_id, cluster_name };
     fs::write(dir.path().join("NODE"), old.encode_to_vec()).unwrap();
-    let present = NodeIdentity { format_version: FORMAT_VERSION, ..old };
+    let present = NodeIdentity { format_version: 4, ..old };
     let data = DataDir::open(dir.path(), 1).unwrap();
     assert_eq!(data.identity(), present);
     data.open_stores().unwrap();
     drop(data);
     assert_eq!(DataDir::identity_at(dir.path()).unwrap(), Some(present));
+}
+
+#[tokio::test]
+async fn format_rises_only_with_a_pledge_and_never_falls() {
+    let dir = tempfile::tempdir().unwrap();
+    let format = || DataDir::identity_at(dir.path()).unwrap().unwrap().format_version;
+    let data = DataDir::open(dir.path(), 1).unwrap();
+    let (log, ledger) = data.open_stores().unwrap();
+    assert_eq!((format(), ledger.pledged_level()), (4, FeatureLevel::BASE));
+    let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
+    assert!(refusal(ledger.pledge_level(beyond).await).contains("but this program supports only level"));
+    assert_eq!(format(), 4);
+    ledger.pledge_level(FeatureLevel::ONE).await.unwrap();
+    ledger.pledge_level(FeatureLevel::BASE).await.unwrap();
+    data.set_cluster("c-1", "rush").unwrap();
+    drop((log, ledger, data));
+    let (_, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores().unwrap();
+    assert_eq!((format(), ledger.pledged_level()), (5, FeatureLevel::ONE));
 }
 
 #[test]

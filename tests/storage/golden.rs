@@ -1,13 +1,13 @@
 //! Golden tests of the bytes on disk. Any change here is a format change: old directories must
-//! remain readable, and `FORMAT_VERSION` must rise if an older program could misread the new bytes.
+//! remain readable, and bytes that an older program could misread need a new feature level.
 
 use std::fmt::Write;
 
 use prost::Message;
 use stampede::domain::{
-    AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome, Place, Policy,
-    PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement, SettlementReference,
-    StampNumber, Stamping, Totals,
+    AccountId, Command, FeatureLevel, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome,
+    Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement,
+    SettlementReference, StampNumber, Stamping, Totals,
 };
 use stampede::proto::storage::{AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
@@ -190,7 +190,7 @@ fn changed_meta() -> LedgerMeta {
     let token = |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
     let admitted = |node_id, was_member| Some(AdmittedNode { joiner: [4; 16], node_id, was_member });
     let tokens = [([1; 16], token(None)), ([2; 16], token(admitted(7, false))), ([5; 16], token(admitted(6, true)))];
-    LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into() }, ..meta() }
+    LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into(), level: FeatureLevel::BASE }, ..meta() }
 }
 
 fn cluster_batches() -> [(&'static str, CommandBatch); 2] {
@@ -319,7 +319,19 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     digest.replace_audit_head(AuditHash::GENESIS, AuditHash([9; 32]));
     all.push(("digest of the series and an audit head", digest.to_bytes().to_vec()));
     all.extend(files());
+    all.push(("meta at level 1", codec::encode_meta(&raised_meta())));
+    all.push(("audit raise level", codec::encode_audit_record(&audit_record(raise_level()))));
     all
+}
+
+fn raised_meta() -> LedgerMeta {
+    LedgerMeta { cluster: ClusterState { level: FeatureLevel::ONE, ..ClusterState::default() }, ..meta() }
+}
+
+fn raise_level() -> AuditBody {
+    let level = FeatureLevel::ONE;
+    let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), ClusterCommand::RaiseLevel { level });
+    AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::LevelRaised { level }) }
 }
 
 /// The stored data other than records.
@@ -355,7 +367,7 @@ fn every_encoding_is_frozen() {
 fn encodings_round_trip() {
     assert_eq!(codec::decode_series(&codec::encode_series(&series())).unwrap(), series());
     assert_eq!(codec::decode_totals(&codec::encode_totals(&totals())).unwrap(), totals());
-    for meta in [meta(), changed_meta()] {
+    for meta in [meta(), changed_meta(), raised_meta()] {
         assert_eq!(codec::decode_meta(&codec::encode_meta(&meta)).unwrap(), meta);
     }
     for (name, order) in orders() {
@@ -374,7 +386,7 @@ fn encodings_round_trip() {
         assert_eq!(entry.position, position(12));
         assert_eq!(format!("{:?}", entry.body), format!("{body:?}"), "{name}");
     }
-    for (name, body) in audit_bodies() {
+    for (name, body) in audit_bodies().into_iter().chain([("audit raise level", raise_level())]) {
         let record = audit_record(body);
         assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record, "{name}");
     }

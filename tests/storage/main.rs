@@ -6,6 +6,7 @@
 mod audit;
 mod crash;
 mod data_dir;
+mod digest;
 mod golden;
 mod ledger;
 mod ledger_recovery;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede::domain::LedgerView;
+use stampede::domain::{FeatureLevel, LedgerView};
 use stampede::limits;
 use stampede::proto::storage::SnapshotManifest;
 use stampede::storage::data_dir::FORMAT_VERSION;
@@ -12,6 +12,7 @@ use stampede::storage::{LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, Sto
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
 
+use crate::audit::raise_level;
 use crate::support::{Twin, assert_sound, entries, files_with, open_ledger, order_id};
 
 async fn ledger_with(count: u64) -> (TempDir, RocksLedger) {
@@ -273,7 +274,7 @@ async fn snapshot_in_unsupported_format_is_rejected() {
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
     let newer = SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
     let expected =
-        StorageError::Unusable("the snapshot has format 5, but this program supports only formats 3 to 4".to_owned());
+        StorageError::Unusable("the snapshot has format 6, but this program supports only formats 3 to 5".to_owned());
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);
     let manifest = dir.path().join("snapshots").join(snapshot.name()).join("stampede-manifest");
@@ -289,4 +290,21 @@ async fn wait_until(condition: impl Fn() -> bool) {
         assert!(tokio::time::Instant::now() < deadline, "timed out");
         tokio::task::yield_now().await;
     }
+}
+
+#[tokio::test]
+async fn snapshot_has_the_format_of_its_level_and_the_released_table_format() {
+    let (dir, ledger) = ledger_with(30).await;
+    let (_, snapshot) = ledger.build_snapshot().await.unwrap();
+    assert_eq!(snapshot.manifest().format_version, 4);
+    let tables = files_with(&dir.path().join("snapshots").join(snapshot.name()), "sst");
+    assert!(!tables.is_empty());
+    for table in tables {
+        // A table ends with its format version and an eight-byte magic number.
+        let bytes = fs::read(table).unwrap();
+        assert_eq!(bytes[bytes.len() - 12..][..4], 7_u32.to_le_bytes());
+    }
+    ledger.apply(vec![raise_level(30, FeatureLevel::ONE)]).await.unwrap();
+    let (meta, snapshot) = ledger.build_snapshot().await.unwrap();
+    assert_eq!((snapshot.manifest().format_version, meta.cluster.level), (5, FeatureLevel::ONE));
 }

@@ -1,6 +1,7 @@
 //! Join tokens and membership changes on a single-node cluster. The other members exist only in its
 //! log.
 
+use stampede::domain::FeatureLevel;
 use stampede::proto::admin::member_service_client::MemberServiceClient;
 use stampede::proto::admin::{
     CreateJoinTokenRequest, CreateJoinTokenResponse, ListMembersRequest, PromoteMemberRequest, RemoveMemberRequest,
@@ -40,6 +41,7 @@ fn admit_request(node: &TestNode, token: u8, joiner: u8) -> AdmitRequest {
         peer_address: ELSEWHERE.to_owned(),
         client_address: ELSEWHERE.to_owned(),
         cluster_id: node.identity.data().identity().cluster_id,
+        supported_level: FeatureLevel::LATEST.0,
     }
 }
 

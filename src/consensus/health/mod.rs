@@ -2,6 +2,7 @@
 
 pub(super) mod cluster_clock;
 pub(super) mod disk_space;
+pub(super) mod divergence;
 pub(super) mod draining;
 pub(super) mod follower_silence;
 pub(super) mod isolation;

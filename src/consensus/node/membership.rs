@@ -16,14 +16,17 @@ use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
+use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, ServerState};
 use tokio::sync::oneshot;
 
 use super::Node;
+use super::tasks::divergence;
 use crate::consensus::api::{ReadError, RetryReason};
 use crate::consensus::members::{MemberChange, MemberError, MemberPlan, MembershipView};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{Batch, LogId, Member, TypeConfig};
+use crate::domain::FeatureLevel;
 use crate::limits;
 use crate::proto::storage::MemberNode;
 use crate::storage::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
@@ -31,21 +34,16 @@ use crate::storage::{CommandBatch, LedgerStore, LogStore};
 
 type Changes = ChangeMembers<u64, Member>;
 
-/// Guard that keeps other membership changes from starting on this node.
-struct ChangeGuard(Arc<AtomicBool>);
-
-impl ChangeGuard {
-    fn begin(flag: &Arc<AtomicBool>) -> Result<Self, MemberError> {
-        match flag.swap(true, Ordering::AcqRel) {
-            true => Err(MemberError::InProgress("another request started it; retry when it has finished".to_owned())),
-            false => Ok(Self(flag.clone())),
-        }
-    }
+/// Guard that keeps other changes of the members or the feature level from starting on this node.
+pub(super) struct ChangeGuard {
+    flag: Arc<AtomicBool>,
+    /// The term in which the change began. It is proposed in no other.
+    pub(super) term: u64,
 }
 
 impl Drop for ChangeGuard {
     fn drop(&mut self) {
-        self.0.store(false, Ordering::Release);
+        self.flag.store(false, Ordering::Release);
     }
 }
 
@@ -70,6 +68,9 @@ where
         within: Duration,
     ) -> Result<MemberPlan, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
+        if change.promotes().is_some() && !self.inner.divergence.has_compared() {
+            divergence::compare_digests(self).await;
+        }
         // A new leader has no responses or match indexes yet, so give the members time to respond.
         let contact_deadline = deadline.min(TypeConfig::<RT>::now() + self.reachable_within());
         let (plan, facts, at) = loop {
@@ -88,7 +89,10 @@ where
         if !plan.after.voters.contains(&self.inner.settings.node_id) {
             return Err(self.transfer_to_remaining_voter(&plan, deadline).await);
         }
-        self.propose_members(raft_changes(change, &plan, &facts), at, deadline).await?;
+        if let Some(learner) = change.promotes().filter(|node_id| !plan.is_begun && !plan.before.voters.contains(node_id)) {
+            self.pledge_learner(learner).await?;
+        }
+        self.propose_members(self.begin_change()?, raft_changes(change, &plan, &facts), at, deadline).await?;
         Ok(plan)
     }
 
@@ -114,6 +118,7 @@ where
 
     /// On the leader: adds the node that presents the token as a learner, and returns the id that
     /// the log assigned to it. A repeated request from the same node returns the same id.
+    /// `supported` is the highest feature level that the node supports.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -123,6 +128,7 @@ where
         secret: &[u8],
         joiner: JoinerId,
         addresses: MemberNode,
+        supported: FeatureLevel,
         within: Duration,
     ) -> Result<u64, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
@@ -133,6 +139,12 @@ where
         // so that the caller learns nothing about either.
         let is_genuine = |token: &Token| blake3::Hash::from_bytes(token.secret) == blake3::hash(secret);
         known.filter(is_genuine).ok_or(ClusterRefusal::TokenUnknown)?;
+        let check_level = || match self.level() {
+            level if level > supported => Err(MemberError::outdated("the joining node", supported, level)),
+            _ => Ok(()),
+        };
+        // Check before an id is assigned, so that the token stays usable.
+        check_level()?;
         let (facts, _) = self.wait_for_committed_membership(deadline).await?;
         let learners = facts.members.len() - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
         if learners >= limits::LEARNERS_MAX && known.is_some_and(|token| token.admitted.is_none()) {
@@ -168,7 +180,10 @@ where
         }
         let MemberNode { peer_address, client_address, .. } = addresses;
         let member = Member { peer_address, client_address };
-        self.propose_members(ChangeMembers::AddNodes([(node_id, member)].into()), at, deadline).await?;
+        let changing = self.begin_change_when_current(deadline).await?;
+        // The level may have risen since the first check. It cannot while the guard is held.
+        check_level()?;
+        self.propose_members(changing, ChangeMembers::AddNodes([(node_id, member)].into()), at, deadline).await?;
         Ok(node_id)
     }
 
@@ -177,6 +192,32 @@ where
     pub fn was_removed(&self, node_id: u64) -> bool {
         let meta = self.inner.ledger.meta();
         meta.cluster.was_removed(node_id, meta.membership.as_ref())
+    }
+
+    fn term_as_leader(&self) -> Result<u64, MemberError> {
+        let leadership = self.leadership();
+        let other_leader = || leadership.leader().filter(|leader| !leadership.is_me(*leader));
+        leadership.my_term().ok_or_else(|| MemberError::NotLeader { leader: other_leader() })
+    }
+
+    fn begin_change(&self) -> Result<ChangeGuard, MemberError> {
+        let (term, flag) = (self.term_as_leader()?, &self.inner.changing_members);
+        if flag.swap(true, Ordering::AcqRel) {
+            let message = "another request is changing the members or the feature level; retry when it has finished";
+            return Err(MemberError::InProgress(message.to_owned()));
+        }
+        Ok(ChangeGuard { flag: flag.clone(), term })
+    }
+
+    /// Begins a change, and applies the entries of earlier leaders. The applied members and level
+    /// are then the newest, and stay so in the guard's term while it is held.
+    pub(super) async fn begin_change_when_current(
+        &self,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<ChangeGuard, MemberError> {
+        let changing = self.begin_change()?;
+        self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
+        Ok(changing)
     }
 
     async fn wait_until_applied(&self, at: Option<LogId>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
@@ -244,6 +285,7 @@ where
             members,
             reachable: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
             diverged: self.inner.divergence.diverged(),
+            ledgers_disagree: self.inner.divergence.is_undecided(),
             lag: lag.collect(),
             next_node_id,
         };
@@ -276,18 +318,21 @@ where
     /// caller stops waiting.
     async fn propose_members(
         &self,
+        changing: ChangeGuard,
         changes: Changes,
         at: Option<LogId>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(), MemberError> {
-        let changing = ChangeGuard::begin(&self.inner.changing_members)?;
         let raft = self.inner.raft.clone();
         let (done, is_done) = oneshot::channel();
         tracing::info!(event = "membership_changes", changes = %changes, "membership change started");
         drop(TypeConfig::<RT>::spawn(async move {
-            let only_if = Precondition::LastMembershipLogId { last_membership_log_id: at };
+            let only_if = [
+                Precondition::LastMembershipLogId { last_membership_log_id: at },
+                Precondition::CommittedLeaderId { committed_leader_id: CommittedLeaderId::new(changing.term) },
+            ];
             // `false`: a removed voter is not retained as a learner.
-            let changed = raft.change_membership_if(changes, false, [only_if]).await;
+            let changed = raft.change_membership_if(changes, false, only_if).await;
             drop(changing);
             let _ = done.send(changed.map(drop).map_err(|error| member_error_from_raft::<RT>(&error)));
         }));
@@ -304,19 +349,23 @@ where
         command: ClusterCommand,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(), MemberError> {
-        let leadership = self.leadership();
-        let Some(term) = leadership.my_term() else { return Err(MemberError::NotLeader { leader: leadership.leader() }) };
+        let written = self.write_cluster_command(self.term_as_leader()?, command);
+        TypeConfig::<RT>::timeout_at(deadline, written).await.unwrap_or(Err(MemberError::Deadline))
+    }
+
+    /// Proposes a cluster command only if this node is still the leader of `term`. Waits until the
+    /// command is applied here, or that leadership ends.
+    pub(super) async fn write_cluster_command(&self, term: u64, command: ClusterCommand) -> Result<(), MemberError> {
         let batch = Batch::of(CommandBatch::of_cluster(self.inner.time.now(), command));
         let (responder, outcome) = OneshotResponder::new_pair();
-        let proposed = self.inner.raft.client_write_ff(batch, Some(responder)).await;
-        proposed.map_err(|fatal| MemberError::Stopped(fatal.to_string()))?;
-        let lost = leadership.wait_until_lost(self.inner.settings.node_id, term);
-        match TypeConfig::<RT>::timeout_at(deadline, TypeConfig::<RT>::select2(outcome, lost)).await {
-            Ok(Select2::First(Ok(Ok(_)))) => Ok(()),
-            Ok(Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_))))) => Err(MemberError::NotLeader { leader: None }),
-            Ok(Select2::First(Ok(Err(_))) | Select2::Second(())) => Err(MemberError::LeaderChanged),
-            Ok(Select2::First(Err(_))) => Err(MemberError::Stopped("consensus has stopped".to_owned())),
-            Err(_) => Err(MemberError::Deadline),
+        let write = self.inner.raft.write(batch).responder(responder).with_leader(CommittedLeaderId::new(term));
+        write.await.map_err(|fatal| MemberError::Stopped(fatal.to_string()))?;
+        let lost = self.leadership().wait_until_lost(self.inner.settings.node_id, term);
+        match TypeConfig::<RT>::select2(outcome, lost).await {
+            Select2::First(Ok(Ok(_))) => Ok(()),
+            Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Err(MemberError::NotLeader { leader: None }),
+            Select2::First(Ok(Err(_))) | Select2::Second(()) => Err(MemberError::LeaderChanged),
+            Select2::First(Err(_)) => Err(MemberError::Stopped("consensus has stopped".to_owned())),
         }
     }
 

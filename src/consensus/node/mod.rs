@@ -2,6 +2,7 @@
 
 pub(super) mod admin;
 pub(super) mod drain;
+mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
 pub(super) mod status;
@@ -22,6 +23,7 @@ use super::admission;
 use super::api::{Clock, Consistency, NodeSettings, Read, ReadError, RetryReason, StartError, SubmitError, Submitted};
 use super::health::cluster_clock::ClusterClock;
 use super::health::disk_space::LowDiskState;
+use super::health::divergence::DivergenceState;
 use super::health::draining::DrainState;
 use super::health::isolation::IsolationDetector;
 use super::health::leadership::LeaderContact;
@@ -43,8 +45,7 @@ use crate::domain::Command;
 use crate::limits;
 use crate::planted::{self, Bug};
 use crate::storage::{LedgerMeta, LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
-use tasks::divergence::{self, DivergenceState};
-use tasks::{disk_floor, disk_stall, expiry};
+use tasks::{disk_floor, disk_stall, divergence, expiry};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
@@ -70,7 +71,7 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) time: Arc<ClusterClock<RT>>,
     pub(super) low_disks: Arc<LowDiskState>,
     pub(super) links: Arc<Links<P>>,
-    pub(super) divergence: DivergenceState,
+    pub(super) divergence: Arc<DivergenceState>,
     pub(super) isolation: Arc<IsolationDetector<RT>>,
     /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
@@ -193,7 +194,7 @@ where
             time,
             low_disks: heard.low_disks.clone(),
             links,
-            divergence: DivergenceState::default(),
+            divergence: heard.divergence.clone(),
             isolation,
             changing_members: Arc::default(),
             draining: heard.draining.clone(),
@@ -270,6 +271,7 @@ where
             let leader = self.leadership().leader_hint(RetryReason::DiskLow);
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
+        self.require_level_of(&commands, within).await?;
         let called_at = TypeConfig::<RT>::now();
         #[cfg(feature = "planted-bugs")]
         let refunds =

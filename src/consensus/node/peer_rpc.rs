@@ -7,10 +7,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
-use openraft::AsyncRuntime;
 use openraft::errors::RaftError;
-use openraft::raft::StreamAppendError;
+use openraft::raft::{AppendEntriesRequest, StreamAppendError};
 use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, EntryPayload};
 use parking_lot::Mutex;
 
 use super::Node;
@@ -22,6 +22,7 @@ use crate::consensus::read_index::RoundError;
 use crate::consensus::types::codec::{self, WireError};
 use crate::consensus::types::wire;
 use crate::consensus::types::{Snapshot, TypeConfig};
+use crate::domain::FeatureLevel;
 use crate::limits;
 use crate::proto::raft::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded, ProposeRequest,
@@ -62,7 +63,8 @@ where
         // would be compared with.
         let match_index = Arc::new(OnceLock::new());
         let first_match_index = match_index.clone();
-        let requests = requests.scan((), move |(), request| {
+        let node = self.clone();
+        let requests = requests.then(move |request| {
             first_match_index.get_or_init(|| request.match_index);
             unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
             let refuses_new_orders = request.refuses_new_orders;
@@ -70,8 +72,16 @@ where
             if let Ok(request) = &request {
                 told.record_decision(request.vote.leader_id.term, refuses_new_orders);
             }
-            std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
+            let raises = request.as_ref().ok().and_then(raised_level).map(|level| (node.clone(), level));
+            async move {
+                if let Some((node, level)) = raises {
+                    node.pledge(level).await?;
+                }
+                request.map_err(PeerError::from)
+            }
         });
+        let requests =
+            requests.scan((), move |(), request| std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok()));
         let (heard, time) = (self.inner.leader_contact.clone(), self.inner.time.clone());
         let (low_disks, draining) = (self.inner.low_disks.clone(), self.inner.draining.clone());
         let (raft, failure) = (self.inner.raft.clone(), self.inner.log.failure().clone());
@@ -99,7 +109,7 @@ where
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
         });
         let end = stream::once(async move { invalid.lock().take() });
-        let end = end.filter_map(|invalid: Option<WireError>| std::future::ready(invalid.map(|error| Err(error.into()))));
+        let end = end.filter_map(|invalid: Option<PeerError>| std::future::ready(invalid.map(Err)));
         results.chain(end).boxed()
     }
 
@@ -147,11 +157,13 @@ where
         meta: &LedgerMeta,
         snapshot: S::Snapshot,
     ) -> Result<SnapshotResponse, PeerError> {
+        let level = meta.cluster.level;
         let (vote, meta) = (wire::vote_from_wire(vote)?, wire::snapshot_meta(meta)?);
         // openraft would panic on a snapshot from a later term than the vote.
         if meta.last_log_id.is_some_and(|last| last.leader_id.term > vote.leader_id.term) {
             return Err(PeerError::Refused(format!("snapshot {meta} is from a later term than its sender's vote {vote}")));
         }
+        self.pledge(level).await?;
         let response = self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
         let response = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         Ok(SnapshotResponse { vote: Some(wire::vote_to_wire(&response.vote)) })
@@ -173,7 +185,11 @@ where
             // The replies would come from a diverged ledger. Another node will be the leader soon.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
-        let result = match self.inner.proposer.submit(commands, within, Origin::Peer).await {
+        let submitted = match self.require_level_of(&commands, within).await {
+            Ok(()) => self.inner.proposer.submit(commands, within, Origin::Peer).await,
+            Err(error) => Err(error),
+        };
+        let result = match submitted {
             Ok(submitted) => propose_response::Result::Proposed(Proposed {
                 term: submitted.term,
                 replies: submitted.replies.iter().map(reply_to_proto).collect(),
@@ -183,6 +199,7 @@ where
             }
             Err(SubmitError::Retry { reason: RetryReason::NotInTime, .. }) => propose_response::Result::NotInTime(NotInTime {}),
             Err(SubmitError::Retry { leader, .. }) => not_leader(leader),
+            Err(SubmitError::LevelTooLow(error)) => return Err(PeerError::Refused(error.to_string())),
             Err(SubmitError::Unknown { reason, .. }) => return Err(PeerError::Unknown(reason.to_string())),
             Err(SubmitError::Stopped(reason)) => return Err(PeerError::Unknown(reason)),
         };
@@ -213,6 +230,15 @@ where
         let held = known.first().filter(|(log_index, _)| *log_index == request.log_index);
         Ok(DigestResponse { digest: held.map_or_else(Bytes::new, |(_, digest)| Bytes::copy_from_slice(&digest.to_bytes())) })
     }
+}
+
+/// The highest feature level to which the request's entries raise the cluster.
+fn raised_level<RT: AsyncRuntime>(request: &AppendEntriesRequest<TypeConfig<RT>>) -> Option<FeatureLevel> {
+    let levels = request.entries.iter().filter_map(|entry| match &entry.payload {
+        EntryPayload::Normal(batch) => batch.raised_level(),
+        EntryPayload::Blank | EntryPayload::Membership(_) => None,
+    });
+    levels.max()
 }
 
 fn stopped<RT: AsyncRuntime>(error: RaftError<TypeConfig<RT>>) -> PeerError {

@@ -72,6 +72,8 @@ where
             snapshot: metrics.snapshot.as_ref().map(wire::position),
             purged: metrics.purged.as_ref().map(wire::position),
             digest: ledger.digest,
+            level: ledger.cluster.level,
+            supported_level: self.inner.ledger.supported_level(),
             members: members.collect(),
             joint: membership.get_joint_config().len() > 1,
             removed: ledger.cluster.was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),

@@ -130,7 +130,7 @@ pub(crate) fn count_outcome(metrics: &Metrics, answer: &SubmitResult) {
             metrics.commands_answered.add(submitted.replies.len());
         }
         Err(SubmitError::Retry { reason: RetryReason::Overloaded, .. }) => metrics.submits_overloaded.add(1),
-        Err(SubmitError::Retry { .. }) => metrics.submits_retry.add(1),
+        Err(SubmitError::Retry { .. } | SubmitError::LevelTooLow(_)) => metrics.submits_retry.add(1),
         Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => metrics.submits_unknown.add(1),
     }
 }

@@ -30,6 +30,7 @@ use parking_lot::Mutex;
 use super::first_failure::FirstFailure;
 use crate::consensus::health::cluster_clock::ClusterClock;
 use crate::consensus::health::disk_space::LowDiskState;
+use crate::consensus::health::divergence::DivergenceState;
 use crate::consensus::health::draining::DrainState;
 use crate::consensus::health::follower_silence::FollowerSilence;
 use crate::consensus::health::log_reversion::MatchIndexes;
@@ -117,11 +118,13 @@ pub(crate) struct Network<RT: AsyncRuntime, K> {
     heard: Arc<PeerHealth<RT>>,
 }
 
-/// State that is piggybacked on Raft RPCs: clocks, disk space, drain state and contact.
+/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact and
+/// divergence.
 pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) time: Arc<ClusterClock<RT>>,
     pub(crate) low_disks: Arc<LowDiskState>,
     pub(crate) draining: Arc<DrainState>,
+    pub(crate) divergence: Arc<DivergenceState>,
     pub(crate) silence: FollowerSilence<RT>,
     match_indexes: MatchIndexes,
 }
@@ -132,6 +135,7 @@ impl<RT: AsyncRuntime> PeerHealth<RT> {
             time,
             low_disks: Arc::default(),
             draining: Arc::default(),
+            divergence: Arc::default(),
             silence: FollowerSilence::default(),
             match_indexes: MatchIndexes::default(),
         }
@@ -265,6 +269,11 @@ impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, 
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
+        if !self.heard.divergence.may_copy_ledger(vote.leader_id.voted_for) {
+            // openraft backs off and asks again.
+            let withheld = LinkError::Unreachable("no snapshot is sent while this node's ledger is in doubt".to_owned());
+            return Err(rpc_error::<RT>(withheld).into());
+        }
         tracing::info!(event = "snapshot_sending", to = self.target, snapshot = %snapshot.meta, "sending a snapshot");
         let sending = self.link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, option.hard_ttl());
         let response = match TypeConfig::<RT>::select2(cancel, sending).await {

@@ -15,8 +15,8 @@ use openraft::vote::{RaftLeaderId, leader_id_std::CommittedLeaderId};
 use openraft::{AnyError, AsyncRuntime, OptionalSend, RaftTypeConfig};
 use parking_lot::Mutex;
 
-use crate::domain::Reply;
-use crate::storage::CommandBatch;
+use crate::domain::{FeatureLevel, Reply};
+use crate::storage::{ClusterCommand, CommandBatch};
 use codec::WireError;
 
 /// Standard Raft: at most one leader per term.
@@ -78,6 +78,14 @@ impl Batch {
 
     pub(crate) fn encoded(&self) -> &Bytes {
         &self.0.encoded
+    }
+
+    /// The feature level to which a batch that was just received raises the cluster, if it does.
+    pub(crate) fn raised_level(&self) -> Option<FeatureLevel> {
+        match self.0.decoded.lock().as_ref()?.cluster? {
+            ClusterCommand::RaiseLevel { level } => Some(level),
+            ClusterCommand::IssueToken { .. } | ClusterCommand::AdmitNode { .. } => None,
+        }
     }
 
     /// Returns the decoded form. The first caller takes the cached one; later callers decode again.

@@ -1,8 +1,8 @@
-//! Command handlers, one file per command. [`apply`] is the only entry point.
+//! Command handlers, one file per command. [`apply_at_level`] dispatches to them.
 //!
 //! Every command first checks whether its id already exists. If it does, the reply is the original
 //! one when the request is the same, and a refusal when it differs, whatever else would apply. The
-//! other refusals follow in the order of [`Refusal`](super::decision::Refusal). A refusal changes
+//! other refusals follow in the order of [`Refusal`]. A refusal changes
 //! nothing.
 
 mod cancel_order;
@@ -16,20 +16,40 @@ mod stamp_document;
 mod void_order;
 
 use super::command::Command;
-use super::decision::{Change, Decision};
+use super::decision::{Change, Decision, Refusal};
 use super::ledger::LedgerView;
+use super::level::FeatureLevel;
 use super::names::{LedgerTime, Place, SeriesCode};
 use super::policy::PolicyTerms;
 use super::series::Series;
 use super::totals::Totals;
 
-/// Decides one command at `place`, with the ledger's clock at `now` (already clamped: never before
-/// the ledger's time).
+/// Like [`apply_at_level`], by the newest rules. Log entries must use the level in force instead.
+///
+/// # Errors
+/// The view could not be read.
+pub fn apply<V: LedgerView>(view: &V, place: Place, now: LedgerTime, command: &Command) -> Result<Decision, V::Error> {
+    apply_at_level(view, FeatureLevel::LATEST, place, now, command)
+}
+
+/// Decides one command at `place` by the rules of `level`, with the ledger's clock at `now`
+/// (already clamped: never before the ledger's time).
 ///
 /// # Errors
 /// The view could not be read. A refusal is an outcome, not an error.
-pub fn apply<V: LedgerView>(view: &V, place: Place, now: LedgerTime, command: &Command) -> Result<Decision, V::Error> {
-    let step = Step { place, now };
+pub fn apply_at_level<V: LedgerView>(
+    view: &V,
+    level: FeatureLevel,
+    place: Place,
+    now: LedgerTime,
+    command: &Command,
+) -> Result<Decision, V::Error> {
+    let step = Step { place, now, level };
+    // Consensus proposes no such command. A history that claims to have executed one fails its
+    // replay here.
+    if step.level < command.level() {
+        return Ok(Decision::refused(place, Refusal::LevelTooLow));
+    }
     match command {
         Command::OpenSeries(terms) => open_series::decide(view, step, terms),
         Command::PlaceOrder { order, account, series, quantity } => {
@@ -64,6 +84,8 @@ pub fn clamp_time<V: LedgerView>(view: &V, proposed_at: LedgerTime) -> Result<(L
 struct Step {
     place: Place,
     now: LedgerTime,
+    /// A rule that differs between levels branches on this.
+    level: FeatureLevel,
 }
 
 /// Returns the request's name for the first field that differs from the existing record.

@@ -278,6 +278,8 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
         }
         ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "watch it catch up with `stampede member list`, then retry"),
         ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "restore the unreachable members first: see `stampede member list`"),
+        ("LEDGERS_DISAGREE", _) => (Code::RefusedForSafety, "follow the runbook of the alert StampedeLedgersDisagree"),
+        ("LEVEL_UNSUPPORTED" | "LEVEL_TOO_LOW", _) => (Code::RefusedForSafety, "see `stampede upgrade status`"),
         ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer stamps"),
         ("SERIES_UNKNOWN", _) => (Code::NotFound, "list the series with `stampede series list`"),
         ("ORDER_ID_REUSED" | "SERIES_REUSED", _) => {

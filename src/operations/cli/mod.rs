@@ -21,6 +21,7 @@ mod version;
 use cluster::drain;
 use cluster::member;
 use cluster::status;
+use cluster::upgrade;
 use diagnostics::bundle;
 use diagnostics::log_level;
 use diagnostics::top;
@@ -155,6 +156,9 @@ enum Command {
     /// List, add, promote, remove and replace members
     #[command(subcommand)]
     Member(member::MemberCommand),
+    /// Show and raise the feature level, which ends a rolling upgrade
+    #[command(subcommand)]
+    Upgrade(upgrade::UpgradeCommand),
     /// Place, pay, show, list, cancel and void orders
     #[command(subcommand)]
     Order(order::OrderCommand),
@@ -235,6 +239,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Drain(args) => block_on(drain::drain(&global, args.node)),
         Command::Undrain(args) => block_on(drain::undrain(&global, args.node)),
         Command::Member(command) => block_on(member::run(&global, command)),
+        Command::Upgrade(command) => block_on(upgrade::run(&global, command)),
         Command::Order(command) => block_on(order::run(&global, command)),
         Command::Payment(command) => block_on(payment::run(&global, command)),
         Command::Stamp(command) => block_on(stamp::run(&global, command)),

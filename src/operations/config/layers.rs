@@ -18,7 +18,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 11] = [
+const OTHER_VARIABLES: [&str; 12] = [
     "IMAGE",
     "SERVER",
     "ADMIN",
@@ -28,6 +28,7 @@ const OTHER_VARIABLES: [&str; 11] = [
     "SIM_SEED",
     "SIM_TRACE",
     "CRASH_POINT",
+    "LEVEL_CAP",
     "CRASH_TEST_DIR",
     "PLANTED_BUG",
 ];

@@ -53,6 +53,9 @@ pub(super) fn encode_state(page: &mut Page<'_>, status: &NodeStatus, unheard: us
     page.gauge("stampede_raft_snapshot_index", "Last entry in the newest snapshot", index(status.snapshot))?;
     page.gauge("stampede_raft_purged_index", "Last entry purged from the log", index(status.purged))?;
     page.gauge("stampede_raft_apply_lag_entries", "Committed entries not yet applied", status.apply_lag())?;
+    page.gauge("stampede_feature_level", "Feature level in force on this node", u64::from(status.level.0))?;
+    let supported = u64::from(status.supported_level.0);
+    page.gauge("stampede_feature_level_supported", "Highest feature level that this node supports", supported)?;
     let voters = status.members.iter().filter(|member| member.voter).count();
     page.gauge("stampede_raft_voters", "Voting members", voters)?;
     page.gauge(

@@ -119,7 +119,7 @@ fn state_is_one_hot_and_times_are_in_seconds() {
 }
 
 /// Gauges that a node has from its start on without having done anything: who it is, how it stands, and the machine's own.
-const NOT_ZERO: [&str; 15] = [
+const NOT_ZERO: [&str; 16] = [
     "stampede_build_info",
     "stampede_node_info",
     "stampede_healthcheck",
@@ -133,6 +133,7 @@ const NOT_ZERO: [&str; 15] = [
     "stampede_raft_applied_index",
     "stampede_clock_offset_seconds",
     "stampede_admission_queue_commands_max",
+    "stampede_feature_level_supported",
     "stampede_runtime_threads",
     "process_",
 ];

@@ -1,11 +1,12 @@
 //! Replay of the audit trail. Every entry is applied again to an in-memory ledger and must produce
-//! exactly the recorded bytes, which shows that the history obeys the ledger's rules.
+//! exactly the recorded bytes, which shows that the history obeys the ledger's rules. Those
+//! are the rules of the feature level in force at the entry, which the history itself raises.
 
 use std::convert::Infallible;
 
 use super::{AuditBody, AuditRecord, AuditedCommand, Chain};
 use crate::domain::invariants::{self, Violation};
-use crate::domain::{MemoryLedger, Overlay, Place};
+use crate::domain::{FeatureLevel, MemoryLedger, Overlay, Place};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StorageError, apply_entry};
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -17,6 +18,8 @@ pub enum ReplayError {
     Differs { place: Place, recorded: String, ruled: String },
     #[error("entry {index}: the recorded {what} differs from the replay")]
     EntryDiffers { index: u64, what: &'static str },
+    #[error("entry {index} raises the feature level to {level}, whose rules this program lacks: verify with a newer one")]
+    LevelUnsupported { index: u64, level: FeatureLevel },
 }
 
 /// An in-memory ledger that is rebuilt from audit records, starting at index 0.
@@ -53,6 +56,9 @@ impl Replay {
         let Ok(applied) = self.apply(&mut meta, &record);
         if applied != bytes {
             return Err(self.difference(&record, &applied));
+        }
+        if meta.cluster.level > FeatureLevel::LATEST {
+            return Err(ReplayError::LevelUnsupported { index: record.position.index, level: meta.cluster.level });
         }
         self.meta = meta;
         Ok(record)

@@ -1,7 +1,7 @@
 //! Encoding of cluster commands, their outcomes and the cluster state.
 
 use super::{corrupt, fixed_bytes, required};
-use crate::domain::LedgerTime;
+use crate::domain::{FeatureLevel, LedgerTime};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::cluster_command::Command as Kind;
@@ -27,6 +27,7 @@ pub(super) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterComman
         ClusterCommand::AdmitNode { token, joiner } => {
             Kind::AdmitNode(proto::AdmitNode { token_id: copied(token), joiner: copied(joiner) })
         }
+        ClusterCommand::RaiseLevel { level } => Kind::RaiseLevel(proto::RaiseLevel { level: level.0 }),
     };
     proto::ClusterCommand { command: Some(kind) }
 }
@@ -48,6 +49,7 @@ pub(super) fn command_from_proto(command: proto::ClusterCommand) -> Result<Clust
             token: fixed_bytes(COMMAND, "token_id", &admit.token_id)?,
             joiner: fixed_bytes(COMMAND, "joiner", &admit.joiner)?,
         },
+        Kind::RaiseLevel(raise) => ClusterCommand::RaiseLevel { level: raised_level(COMMAND, raise.level)? },
     })
 }
 
@@ -57,6 +59,7 @@ pub(super) fn outcome_to_proto(outcome: ClusterOutcome) -> proto::ClusterOutcome
             OutcomeKind::TokenIssued(proto::TokenIssued { expires_at_ms: expires_at.0 })
         }
         ClusterOutcome::NodeAdmitted { node_id } => OutcomeKind::NodeAdmitted(proto::NodeAdmitted { node_id }),
+        ClusterOutcome::LevelRaised { level } => OutcomeKind::LevelRaised(proto::LevelRaised { level: level.0 }),
         ClusterOutcome::Refused(refusal) => OutcomeKind::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() }),
     };
     proto::ClusterOutcome { outcome: Some(kind) }
@@ -66,6 +69,7 @@ pub(super) fn outcome_from_proto(outcome: proto::ClusterOutcome) -> Result<Clust
     Ok(match required(OUTCOME, "outcome", outcome.outcome)? {
         OutcomeKind::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
         OutcomeKind::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
+        OutcomeKind::LevelRaised(raised) => ClusterOutcome::LevelRaised { level: raised_level(OUTCOME, raised.level)? },
         OutcomeKind::Refused(refused) => {
             let known = ClusterRefusal::ALL.into_iter().find(|refusal| refusal.name() == refused.reason);
             ClusterOutcome::Refused(known.ok_or_else(|| corrupt(OUTCOME, format_args!("reason is {:?}", refused.reason)))?)
@@ -78,6 +82,7 @@ pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterReco
     (*state != ClusterState::default()).then(|| proto::ClusterRecord {
         next_node_id: state.next_node_id,
         tokens: state.tokens.iter().map(token_to_proto).collect(),
+        level: state.level.0,
     })
 }
 
@@ -96,7 +101,7 @@ fn token_to_proto((id, token): (&[u8; 16], &Token)) -> proto::TokenRecord {
 pub(super) fn record_from_proto(record: Option<proto::ClusterRecord>) -> Result<ClusterState, StorageError> {
     let Some(record) = record else { return Ok(ClusterState::default()) };
     let tokens = record.tokens.iter().map(token_from_proto).collect::<Result<_, StorageError>>()?;
-    Ok(ClusterState { next_node_id: record.next_node_id, tokens })
+    Ok(ClusterState { next_node_id: record.next_node_id, tokens, level: FeatureLevel(record.level) })
 }
 
 fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), StorageError> {
@@ -114,6 +119,12 @@ fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), St
         admitted,
     };
     Ok((fixed_bytes(RECORD, "token_id", &record.token_id)?, token))
+}
+
+/// Accepts a level above this program's, so that the caller can name it instead of reporting
+/// corruption.
+fn raised_level(what: &str, level: u32) -> Result<FeatureLevel, StorageError> {
+    if level == 0 { Err(corrupt(what, "level is 0")) } else { Ok(FeatureLevel(level)) }
 }
 
 fn node_id(what: &str, node_id: u64) -> Result<u64, StorageError> {

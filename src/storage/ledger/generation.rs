@@ -181,6 +181,7 @@ pub(super) fn options() -> Options {
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = BlockBasedOptions::default();
+    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
     table.set_bloom_filter(limits::LEDGER_BLOOM_BITS_PER_KEY, false);
     table.set_block_cache(&Cache::new_lru_cache(limits::LEDGER_BLOCK_CACHE_BYTES));
     // Charged to the block cache, so that its size bounds them too.

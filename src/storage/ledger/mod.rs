@@ -33,6 +33,7 @@ mod recovery;
 mod refunds_due;
 mod scan;
 pub mod snapshot;
+mod stored_values;
 mod view;
 mod worker;
 
@@ -52,8 +53,10 @@ pub use scan::LedgerScan;
 pub use view::RocksView;
 
 use super::files::io;
+use super::format::supported_level;
+use super::identity_file::IdentityFile;
 use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreDiagnostics, StoreStats};
-use crate::domain::{LedgerTime, Reply};
+use crate::domain::{FeatureLevel, LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
 use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
@@ -72,6 +75,8 @@ type RecentDigests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 #[derive(Clone)]
 pub struct RocksLedger {
     shared: Arc<Shared>,
+    /// `None` for a ledger outside a data directory.
+    identity: Option<Arc<IdentityFile>>,
 }
 
 struct Shared {
@@ -110,7 +115,13 @@ impl RocksLedger {
         let (jobs, queue) = sync_channel(limits::LEDGER_QUEUE_JOBS_MAX);
         let thread = std::thread::Builder::new().name("ledger".to_owned());
         let worker = thread.spawn(move || worker.run(&queue)).map_err(io("start the ledger thread"))?;
-        Ok(Self { shared: Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), published, recent, snapshots }) })
+        let shared = Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), published, recent, snapshots });
+        Ok(Self { shared, identity: None })
+    }
+
+    /// Attaches the ledger to its data directory, which records pledges.
+    pub(super) fn in_directory(self, identity: Arc<IdentityFile>) -> Self {
+        Self { identity: Some(identity), ..self }
     }
 
     /// Starts a scan over every record of the current state, in key order.
@@ -165,6 +176,27 @@ impl LedgerStore for RocksLedger {
 
     fn meta(&self) -> LedgerMeta {
         self.shared.published.load().meta.clone()
+    }
+
+    fn supported_level(&self) -> FeatureLevel {
+        supported_level()
+    }
+
+    fn pledged_level(&self) -> FeatureLevel {
+        self.identity.as_ref().map_or_else(|| self.meta().cluster.level, |identity| identity.pledged_level())
+    }
+
+    async fn pledge_level(&self, level: FeatureLevel) -> Result<(), StorageError> {
+        let supported = supported_level();
+        if level > supported {
+            return Err(StorageError::Unusable(format!(
+                "the cluster is at feature level {level}, but this program supports only level {supported}: install a newer one"
+            )));
+        }
+        let Some(identity) = self.identity.clone() else {
+            return Err(StorageError::Unusable("a ledger outside a data directory cannot pledge a feature level".to_owned()));
+        };
+        tokio::task::spawn_blocking(move || identity.pledge(level)).await.map_err(io("pledge a feature level"))?
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {

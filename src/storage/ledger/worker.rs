@@ -19,6 +19,7 @@ use super::cache::{Lookup, RecordCache};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::scan::digest_of_database;
+use super::stored_values::StoredValues;
 use super::view::{self, PublishedState, RocksView, Watermarks};
 use super::{Generation, RecentDigests, RefundsDue};
 use crate::domain::ledger::Edit;
@@ -28,8 +29,8 @@ use crate::domain::{
 };
 use crate::limits;
 use crate::planted::Bug;
-use crate::storage::apply::apply_entry;
-use crate::storage::codec::encode_meta;
+use crate::storage::apply::apply_entry_to_stored;
+use crate::storage::codec::{decode_order, decode_payment, decode_policy, decode_refund, decode_stamping, encode_meta};
 use crate::storage::files::{remove_dir, rocks};
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
@@ -54,6 +55,8 @@ pub(super) struct Worker {
     refunds_due: RefundsDue,
     /// Every series. A code has three characters, so there are at most 32,768.
     series: BTreeMap<SeriesCode, Series>,
+    /// The stored bytes of the totals and series that this process has not rewritten yet.
+    resident: StoredValues,
     recent: RecordCache,
     published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
@@ -78,6 +81,7 @@ impl Worker {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
         let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
+        let resident = StoredValues::of_resident_records(&generation)?;
         let (meta, totals, refunds_due) = {
             let start = published.load();
             (start.meta.clone(), start.totals.clone(), start.refunds_due)
@@ -89,6 +93,7 @@ impl Worker {
             totals,
             refunds_due,
             series,
+            resident,
             recent,
             published: Arc::clone(published),
             recent_digests: Arc::clone(recent_digests),
@@ -137,7 +142,9 @@ impl Worker {
             recent: &self.recent,
             totals: &self.totals,
             passed: &passed,
+            read: StoredValues::default(),
         };
+        let take_stored = |key: &[u8]| base.read.take(key).or_else(|| self.resident.take(key));
         let mut overlay = Overlay::new(&base);
         let mut meta = self.meta.clone();
         let mut batch = WriteBatch::default();
@@ -146,7 +153,7 @@ impl Worker {
         let mut edits = Vec::with_capacity(entries.len());
         for entry in entries {
             check_contiguous(&meta, entry)?;
-            let applied = apply_entry(&mut overlay, &mut meta, entry)?;
+            let applied = apply_entry_to_stored(&mut overlay, &mut meta, entry, take_stored)?;
             applied.records.iter().for_each(|record| batch.put(&record.key, &record.value));
             batch.put(&applied.audit.key, &applied.audit.value);
             add_to_indexes(&mut batch, &applied.edits);
@@ -218,6 +225,7 @@ impl Worker {
         };
         crash_point::reach("snapshot.install.after_verify");
         let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
+        let resident = StoredValues::of_resident_records(&generation)?;
         let next = PublishedState::load(&generation)?;
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         if let Err(error) = generation.make_current(&self.ledger_dir, before_rename) {
@@ -228,7 +236,7 @@ impl Worker {
         crash_point::reach("snapshot.install.after_switch");
         let replaced = std::mem::replace(&mut self.generation, generation);
         replaced.retire();
-        (self.series, self.recent) = (series, recent);
+        (self.series, self.resident, self.recent) = (series, resident, recent);
         (self.meta, self.totals, self.refunds_due) = (next.meta.clone(), next.totals.clone(), next.refunds_due);
         self.published.store(Arc::new(next));
         reset_digests(&self.recent_digests, &self.meta);
@@ -323,6 +331,8 @@ struct WriterView<'a> {
     recent: &'a RecordCache,
     totals: &'a Totals,
     passed: &'a Watermarks,
+    /// The records read from the database during this apply. The overlay reads each only once.
+    read: StoredValues,
 }
 
 impl LedgerView for WriterView<'_> {
@@ -340,27 +350,27 @@ impl LedgerView for WriterView<'_> {
         match self.recent.order(id) {
             Lookup::Hit(order) => Ok(Some(order.clone())),
             Lookup::Absent => Ok(None),
-            Lookup::Miss => view::order(self.db, id),
+            Lookup::Miss => self.read.read(self.db, keys::order(id), decode_order),
         }
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
         match self.recent.payment(name) {
             Lookup::Absent => Ok(None),
-            Lookup::Hit(()) | Lookup::Miss => view::payment(self.db, name),
+            Lookup::Hit(()) | Lookup::Miss => self.read.read(self.db, keys::payment(name), decode_payment),
         }
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        view::refund(self.db, payment)
+        self.read.read(self.db, keys::refund(payment), decode_refund)
     }
 
     fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
-        view::stamping(self.db, order, document)
+        self.read.read(self.db, keys::stamping(order, document), decode_stamping)
     }
 
     fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        view::policy(self.db, version)
+        self.read.read(self.db, keys::policy(version), decode_policy)
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {

@@ -325,6 +325,7 @@ fn options() -> Options {
     options.set_keep_log_file_num(limits::ROCKSDB_INFO_LOGS);
     options.set_max_log_file_size(limits::ROCKSDB_INFO_LOG_BYTES);
     let mut table = BlockBasedOptions::default();
+    table.set_format_version(crate::storage::format::TABLE_FORMAT_VERSION);
     table.set_block_cache(&Cache::new_lru_cache(limits::LOG_BLOCK_CACHE_BYTES));
     options.set_block_based_table_factory(&table);
     options

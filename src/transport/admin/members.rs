@@ -1,11 +1,11 @@
-//! `stampede.admin.v1.MemberService`: cluster membership, on the admin port.
+//! `stampede.admin.v1.MemberService`: cluster membership and upgrades, on the admin port.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tonic::{Request, Response, Status};
 
-use crate::consensus::{MemberChange, MemberError, MemberPlan, Quorum};
+use crate::consensus::{MemberChange, MemberError, MemberLevels, MemberPlan, Quorum};
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::member_service_server::MemberService;
@@ -66,6 +66,26 @@ impl Members {
             cluster_name: self.identity.data().identity().cluster_name,
             promote_lag_entries_max: limits::PROMOTE_LAG_ENTRIES_MAX,
             members: status::members(&now),
+        })
+    }
+
+    async fn upgrade_status(&self) -> Result<admin::GetUpgradeStatusResponse, Failure> {
+        let survey = self.handler.node().survey_levels().await;
+        if survey.members.is_empty() {
+            return Err(Failure::new(Reason::NoLeader, "this node knows no members yet"));
+        }
+        let member = |member: &MemberLevels| admin::MemberLevels {
+            node_id: member.node_id,
+            voter: member.voter,
+            supported_level: member.levels.map(|levels| levels.supported.0),
+            data_level: member.levels.map(|levels| levels.pledged.0),
+        };
+        let target = survey.highest_supported();
+        Ok(admin::GetUpgradeStatusResponse {
+            level: survey.level().0,
+            target_level: target.0,
+            obstacle: survey.check(target).err().map(|error| error.to_string()).unwrap_or_default(),
+            members: survey.members.iter().map(member).collect(),
         })
     }
 
@@ -173,6 +193,25 @@ impl MemberService for Members {
             Ok(Response::new(admin::ReplaceMemberResponse { plan }))
         };
         self.calls.replace_member.count(replaced).await
+    }
+
+    async fn get_upgrade_status(
+        &self,
+        _request: Request<admin::GetUpgradeStatusRequest>,
+    ) -> Result<Response<admin::GetUpgradeStatusResponse>, Status> {
+        self.calls.get_upgrade_status.count(async { Ok(Response::new(self.upgrade_status().await?)) }).await
+    }
+
+    async fn finalize_upgrade(
+        &self,
+        request: Request<admin::FinalizeUpgradeRequest>,
+    ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let finalized = async {
+            let (before, after) = self.handler.node().finalize_upgrade(within).await.map_err(|error| self.failure(error))?;
+            Ok(Response::new(admin::FinalizeUpgradeResponse { previous_level: before.0, level: after.0 }))
+        };
+        self.calls.finalize_upgrade.count(finalized).await
     }
 }
 

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use crate::domain::{Command, Outcome};
+use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::proto::storage::MemberNode;
 use crate::proto::v1;
@@ -107,6 +108,19 @@ impl Admin {
         peers::join_members(&self.identity, &self.members, &cluster, |error| self.handler.stop_for(error)).await?;
         self.node().initialize(self.members.clone()).await?;
         Ok(cluster.id)
+    }
+
+    /// Raises the new cluster's feature level, and waits for that until `deadline`. A failure does
+    /// not fail `Init`: the cluster exists and works at level 0.
+    async fn raise_initial_level(&self, deadline: tokio::time::Instant) {
+        let node = self.node().clone();
+        // Its own task, so that the level does not depend on how long the caller waits.
+        let raising = tokio::spawn(async move {
+            if let Err(error) = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await {
+                tracing::warn!(event = "level_not_raised", %error, "the new cluster may be at level 0: run `stampede upgrade finalize`");
+            }
+        });
+        let _reported_by_the_task = tokio::time::timeout_at(deadline, raising).await;
     }
 
     /// Executes a command whose only successful outcome is `done`. A refusal names the resource in

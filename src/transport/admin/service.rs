@@ -22,11 +22,15 @@ impl AdminService for Admin {
         self.calls
             .init
             .count(async {
+                let deadline = tokio::time::Instant::now() + deadline::budget(request.metadata());
                 let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
                 let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
                 validate::cluster_name(&name).map_err(Failure::from)?;
                 let cluster_id = self.initialize(name).await?;
-                Ok(Response::new(admin::InitResponse { cluster_id }))
+                self.raise_initial_level(deadline).await;
+                let status = self.node().status();
+                let (level, supported_level) = (status.level.0, status.supported_level.0);
+                Ok(Response::new(admin::InitResponse { cluster_id, level, supported_level }))
             })
             .await
     }

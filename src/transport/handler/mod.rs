@@ -135,7 +135,7 @@ impl<N: LedgerNode> Handler<N> {
         submitted.map_err(|error| {
             let leader = match &error {
                 SubmitError::Retry { leader, .. } | SubmitError::Unknown { leader, .. } => *leader,
-                SubmitError::Stopped(_) => None,
+                SubmitError::LevelTooLow(_) | SubmitError::Stopped(_) => None,
             };
             self.with_leader(Failure::from(&error), leader)
         })

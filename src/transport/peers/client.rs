@@ -34,8 +34,9 @@ use crate::limits;
 use crate::proto::raft::snapshot_request::Part;
 use crate::proto::raft::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, JoinRequest, JoinResponse,
-    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotHeader, SnapshotRequest, SnapshotResponse,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
+    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotHeader,
+    SnapshotRequest, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    append_response,
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
@@ -344,6 +345,16 @@ impl PeerLink for GrpcPeerLink {
 
     async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
         self.call(request, within, |mut client, request| async move { client.digest(request).await }).await
+    }
+
+    async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {
+        let send = |mut client: Client, request| async move {
+            match client.level(request).await {
+                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(LevelResponse::default())),
+                response => response,
+            }
+        };
+        self.call(request, within, send).await
     }
 }
 

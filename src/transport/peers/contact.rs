@@ -61,6 +61,7 @@ pub async fn request_admission(
         client_address: at.client.clone(),
         cluster_id: token.cluster_id.clone(),
         serial_key_check: serial_key_check.to_vec().into(),
+        supported_level: crate::storage::data_dir::supported_level().0,
     };
     let mut repeats = Repeats::default();
     let mut said = String::new();

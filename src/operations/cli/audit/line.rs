@@ -59,7 +59,8 @@ pub(super) fn parse_record(line: &str) -> Result<Vec<u8>, LineError> {
     hex::decode(record).map_err(|_| LineError::Malformed)
 }
 
-/// Renders a cluster command, which controls who may join. It never includes a token's secret.
+/// Renders a cluster command, which controls who may join or the feature level. It never includes
+/// a token's secret.
 fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
     let mut told = match command {
         ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
@@ -68,10 +69,12 @@ fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
         ClusterCommand::AdmitNode { token, joiner } => {
             json!({ "command": "ADMIT_NODE", "token": hex::encode(token), "joiner": hex::encode(joiner) })
         }
+        ClusterCommand::RaiseLevel { level } => json!({ "command": "RAISE_LEVEL", "level": level.0 }),
     };
     match outcome {
         ClusterOutcome::TokenIssued { expires_at } => told["expires_at_ms"] = json!(expires_at.0),
         ClusterOutcome::NodeAdmitted { node_id } => told["node_id"] = json!(node_id),
+        ClusterOutcome::LevelRaised { level } => told["level_in_force"] = json!(level.0),
         ClusterOutcome::Refused(refusal) => told["refused"] = json!(refusal.name()),
     }
     told

@@ -1,10 +1,10 @@
-//! Cluster administration: `init` and `leader` here, and `drain`, `member` and `status` in
-//! submodules.
+//! Cluster administration: `init` and `leader` here, and the other commands in submodules.
 
 mod diagnosis;
 pub(super) mod drain;
 pub(super) mod member;
 pub(super) mod status;
+pub(super) mod upgrade;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -61,7 +61,12 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
         sleep(HEALTH_POLL_INTERVAL).await;
     };
     let cluster_id = match made {
-        Ok(made) => made.cluster_id,
+        Ok(made) => {
+            if made.level < made.supported_level {
+                eprintln!("the cluster is at feature level {}, below this node's: see `stampede upgrade status`", made.level);
+            }
+            made.cluster_id
+        }
         // Resolve an unknown outcome from the node's status.
         Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, &servers.addresses[0]).await {
             Ok(status) if is_initialized_as(&status, args.name.as_deref()) => status.cluster_id,

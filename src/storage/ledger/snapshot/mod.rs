@@ -41,7 +41,7 @@ use crate::planted::Bug;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
 use crate::storage::files::{create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir};
-use crate::storage::format::{FORMAT_VERSION, check_format};
+use crate::storage::format::{check_format, format_of};
 use crate::storage::{LedgerMeta, StorageError, crash_point};
 
 const MANIFEST: &str = "stampede-manifest";
@@ -244,7 +244,8 @@ impl Snapshots {
         }
         sync_dir(building)?;
         crash_point::reach("snapshot.build.before_manifest");
-        let manifest = SnapshotManifest { format_version: FORMAT_VERSION, meta: Some(meta_to_proto(&meta)), files };
+        let format_version = format_of(meta.cluster.level);
+        let manifest = SnapshotManifest { format_version, meta: Some(meta_to_proto(&meta)), files };
         write_manifest(building, &manifest)?;
         crash_point::reach("snapshot.build.before_rename");
         let dir = self.dir.join(name_of(&meta));

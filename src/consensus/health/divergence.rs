@@ -1,0 +1,163 @@
+//! Results of the digest comparisons: the members that differ from the majority, or the lack of a
+//! majority. `node::tasks::divergence` runs the comparisons.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use parking_lot::{Mutex, MutexGuard};
+
+use crate::consensus::types::Membership;
+use crate::planted;
+use crate::storage::StateDigest;
+
+/// The divergence that this node has detected.
+#[derive(Debug, Default)]
+pub(crate) struct DivergenceState(Mutex<Findings>);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Findings {
+    /// Members whose ledger differs from the majority's, with the log index at which that was first
+    /// seen.
+    diverged: BTreeMap<u64, u64>,
+    /// The ledgers differ and no majority agrees.
+    is_undecided: bool,
+    /// See [`DivergenceState::has_compared`].
+    has_compared: bool,
+}
+
+impl DivergenceState {
+    fn lock(&self) -> MutexGuard<'_, Findings> {
+        self.0.lock()
+    }
+
+    /// The log index at which the member's ledger was first seen to differ, if it does.
+    pub(crate) fn diverged_at(&self, node_id: u64) -> Option<u64> {
+        self.lock().diverged.get(&node_id).copied()
+    }
+
+    /// All members whose ledger differs.
+    pub(crate) fn diverged(&self) -> BTreeSet<u64> {
+        self.lock().diverged.keys().copied().collect()
+    }
+
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.lock().is_undecided
+    }
+
+    /// Whether the findings mean anything yet; a restart forgets them. They do after a round that
+    /// two voters answered, or that this node ran as the leader, which must be able to repair a
+    /// member even if no other responds.
+    pub(crate) fn has_compared(&self) -> bool {
+        // With a planted bug no rounds run.
+        self.lock().has_compared || planted::chosen().is_some()
+    }
+
+    /// Whether the ledger of `me`, this node, is free of doubt and may be copied to another node.
+    pub(crate) fn may_copy_ledger(&self, me: u64) -> bool {
+        self.has_compared() && !self.is_undecided() && self.diverged_at(me).is_none()
+    }
+
+    pub(crate) fn record_round(&self, log_index: u64, membership: &Membership, held: &BTreeMap<u64, StateDigest>, leads: bool) {
+        let mut found = self.lock();
+        let before = found.clone();
+        found.record_round(log_index, &membership.voter_ids().collect(), held);
+        found.has_compared |= leads || membership.voter_ids().filter(|voter| held.contains_key(voter)).count() > 1;
+        // A removed member will never respond again, so forget it.
+        found.diverged.retain(|node_id, _| membership.get_node(node_id).is_some());
+        log_changes(&before, &found);
+    }
+}
+
+impl Findings {
+    /// Records the members' digests at one log index. A member that did not respond keeps its
+    /// previous state.
+    fn record_round(&mut self, log_index: u64, voters: &BTreeSet<u64>, held: &BTreeMap<u64, StateDigest>) {
+        let holders = |digest: &StateDigest| voters.iter().filter(|voter| held.get(voter) == Some(digest)).count();
+        // Look for a digest shared by a majority of the voters.
+        if let Some(right) = held.values().find(|digest| holders(digest) > voters.len() / 2) {
+            self.is_undecided = false;
+            for (node_id, digest) in held {
+                if digest == right {
+                    self.diverged.remove(node_id);
+                } else {
+                    self.diverged.entry(*node_id).or_insert(log_index);
+                }
+            }
+            return;
+        }
+        let mut others = held.iter().filter(|(node_id, _)| !self.diverged.contains_key(node_id)).map(|(_, digest)| digest);
+        let first = others.next();
+        self.is_undecided |= others.any(|digest| Some(digest) != first);
+    }
+}
+
+/// Logs one line for each change.
+fn log_changes(before: &Findings, now: &Findings) {
+    for (member, log_index) in now.diverged.iter().filter(|(member, _)| !before.diverged.contains_key(member)) {
+        tracing::error!(
+            event = "ledger_differs",
+            member,
+            log_index,
+            "a member's ledger differs from the majority's: it serves no requests"
+        );
+    }
+    for member in before.diverged.keys().filter(|member| !now.diverged.contains_key(member)) {
+        tracing::info!(event = "ledger_agrees", member, "a diverged member agrees with the majority again, or was removed");
+    }
+    if now.is_undecided && !before.is_undecided {
+        tracing::error!(event = "ledgers_disagree", "the members' ledgers differ and no majority agrees");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs a round in which voters 1, 2, … report one letter each as their digest. A space means
+    /// no response.
+    fn round(found: &mut Findings, log_index: u64, held: &str) {
+        let digest = |letter: char| StateDigest([u64::from(letter), 0, 0, 0]);
+        let told = (1..).zip(held.chars()).filter(|(_, letter)| *letter != ' ');
+        found.record_round(
+            log_index,
+            &(1..).take(held.len()).collect(),
+            &told.map(|(node, letter)| (node, digest(letter))).collect(),
+        );
+    }
+
+    fn after(rounds: &[&str]) -> (Vec<u64>, bool) {
+        let mut found = Findings::default();
+        (1..).zip(rounds).for_each(|(log_index, held)| round(&mut found, log_index, held));
+        (found.diverged.into_keys().collect(), found.is_undecided)
+    }
+
+    #[test]
+    fn only_a_member_that_differs_from_a_majority_is_diverged() {
+        let table: [(&[&str], &[u64], bool); 14] = [
+            (&["aaa"], &[], false),
+            (&["aab"], &[3], false),
+            (&["baa"], &[1], false),
+            (&["abc"], &[], true),
+            (&["ab "], &[], true),
+            (&["a  "], &[], false),
+            (&["aabbb"], &[1, 2], false),
+            (&["aabbc"], &[], true),
+            (&["ab"], &[], true),
+            // A member keeps its state if it does not respond, or if there is no majority.
+            (&["aab", "aa "], &[3], false),
+            (&["aab", " ab"], &[3], false),
+            (&["aab", "aaa"], &[], false),
+            (&["ab ", "a  "], &[], true),
+            (&["ab ", "abb"], &[1], false),
+        ];
+        for (rounds, diverged, is_undecided) in table {
+            assert_eq!(after(rounds), (diverged.to_vec(), is_undecided), "{rounds:?}");
+        }
+    }
+
+    #[test]
+    fn reported_index_is_from_the_first_differing_round() {
+        let mut found = Findings::default();
+        (7..9).for_each(|log_index| round(&mut found, log_index, "aab"));
+        assert_eq!(found.diverged, BTreeMap::from([(3, 7)]));
+    }
+}

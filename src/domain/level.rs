@@ -1,0 +1,44 @@
+//! Feature levels, which let two versions of the program share one cluster.
+//!
+//! A level names the commands, rules and stored forms that are in force. It is replicated state and
+//! only rises, so every replica, and every later replay, decides an entry by the same rules.
+//! `docs/compatibility.md` says how to add a feature.
+
+use std::fmt;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FeatureLevel(pub u32);
+
+impl FeatureLevel {
+    /// The first release, which knows no levels. Every log starts here.
+    pub const BASE: Self = Self(0);
+    /// Holds the level itself in the log and the ledger.
+    pub const ONE: Self = Self(1);
+    /// The highest level that this program implements.
+    pub const LATEST: Self = Self::ONE;
+
+    /// Checks that this level, the one in force, has a feature of level `needed`.
+    ///
+    /// # Errors
+    /// The level in force is lower.
+    pub fn require(self, needed: Self) -> Result<(), LevelTooLow> {
+        if self >= needed { Ok(()) } else { Err(LevelTooLow { needed, in_force: self }) }
+    }
+}
+
+impl fmt::Display for FeatureLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// A feature was requested before the cluster reached its level.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this needs feature level {needed}, but the cluster is at level {in_force}: upgrade every node, then run `stampede upgrade \
+     finalize`"
+)]
+pub struct LevelTooLow {
+    pub needed: FeatureLevel,
+    pub in_force: FeatureLevel,
+}

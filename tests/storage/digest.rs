@@ -1,0 +1,59 @@
+//! The state digest over records that another version of the program wrote.
+
+use std::path::Path;
+
+use rocksdb::{DB, DBCompressionType, IteratorMode, Options};
+use stampede::storage::codec::{decode_meta, encode_meta};
+use stampede::storage::keys::{self, Table};
+use stampede::storage::{LedgerStore, RocksLedger};
+use tokio_stream::StreamExt;
+
+use crate::support::{Twin, assert_sound, entries, open_ledger};
+
+/// Field 1000 with the value 1.
+const UNKNOWN_FIELD: [u8; 3] = [0xc0, 0x3e, 0x01];
+
+/// Appends an unknown field to every record, and updates the digest as its writer would have.
+fn add_unknown_fields(dir: &Path) {
+    let mut options = Options::default();
+    options.set_compression_type(DBCompressionType::None);
+    let db = DB::open(&options, dir.join("ledger/1")).unwrap();
+    let mut meta = decode_meta(&db.get(keys::META).unwrap().unwrap()).unwrap();
+    let records = db.iterator(IteratorMode::Start).map(Result::unwrap);
+    for (key, old) in records.filter(|(key, _)| (Table::Totals as u8..=Table::Policies as u8).contains(&key[0])) {
+        let new = [&old, &UNKNOWN_FIELD[..]].concat();
+        meta.digest.replace(&key, Some(&old), &new);
+        db.put(key, new).unwrap();
+    }
+    db.put(keys::META, encode_meta(&meta)).unwrap();
+}
+
+async fn install_copy(from: &RocksLedger, to: &RocksLedger) {
+    let (_, snapshot) = from.build_snapshot().await.unwrap();
+    let (mut receiver, mut chunks) = (to.receive_snapshot(snapshot.manifest().clone()).unwrap(), snapshot.chunks());
+    while let Some(chunk) = chunks.next().await {
+        receiver.write(chunk.unwrap()).await.unwrap();
+    }
+    to.install_snapshot(receiver.finish().await.unwrap()).await.unwrap();
+}
+
+#[tokio::test]
+async fn digest_stays_true_when_records_with_unknown_fields_change() {
+    let (dir, other_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let all = entries(5, 200);
+    let (before, after) = all.split_at(60);
+    open_ledger(dir.path()).unwrap().apply(before.to_vec()).await.unwrap();
+    add_unknown_fields(dir.path());
+    let (reopened, installed) = (open_ledger(dir.path()).unwrap(), open_ledger(other_dir.path()).unwrap());
+    assert_sound(&reopened);
+    install_copy(&reopened, &installed).await;
+    // A record's second change is in a later write on one ledger, and in the same on the other.
+    for (ledger, entries_per_write) in [(&reopened, 1), (&installed, 70)] {
+        for group in after.chunks(entries_per_write) {
+            ledger.apply(group.to_vec()).await.unwrap();
+        }
+        assert_sound(ledger);
+    }
+    assert_eq!(reopened.meta(), installed.meta());
+    assert_eq!(reopened.meta().audit_head, Twin::of(&all).meta.audit_head, "the unknown field changes no outcome");
+}
