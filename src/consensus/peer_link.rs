@@ -95,6 +95,13 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
 
-    /// A peer whose program lacks this call counts as responding with level 0 throughout.
-    fn level(&self, request: LevelRequest, within: Duration) -> impl Future<Output = Result<LevelResponse, LinkError>> + Send;
+    /// A peer whose program lacks this call counts as responding with level 0 throughout, and so
+    /// does every peer of a link that does not implement it.
+    fn level(
+        &self,
+        _request: LevelRequest,
+        _within: Duration,
+    ) -> impl Future<Output = Result<LevelResponse, LinkError>> + Send {
+        std::future::ready(Ok(LevelResponse::default()))
+    }
 }

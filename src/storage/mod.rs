@@ -203,16 +203,24 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// The metadata as of the last apply or install.
     fn meta(&self) -> LedgerMeta;
 
-    /// The highest feature level that this program can store and apply.
-    fn supported_level(&self) -> FeatureLevel;
+    /// The highest feature level that this program can store and apply. The defaults of this
+    /// method and the next two describe a store that knows no levels.
+    fn supported_level(&self) -> FeatureLevel {
+        FeatureLevel::BASE
+    }
 
     /// The level that a program must support to open this node's data.
-    fn pledged_level(&self) -> FeatureLevel;
+    fn pledged_level(&self) -> FeatureLevel {
+        FeatureLevel::BASE
+    }
 
     /// Durably raises [`Self::pledged_level`] to `level`. Call it before the log or the ledger
     /// receives anything of that level. Fails with [`StorageError::Unusable`] above
     /// [`Self::supported_level`].
-    fn pledge_level(&self, level: FeatureLevel) -> impl Future<Output = Result<(), StorageError>> + Send;
+    fn pledge_level(&self, level: FeatureLevel) -> impl Future<Output = Result<(), StorageError>> + Send {
+        let unsupported = StorageError::Unusable(format!("this store does not support feature level {}", level.0));
+        std::future::ready(if level == FeatureLevel::BASE { Ok(()) } else { Err(unsupported) })
+    }
 
     /// Applies consecutive entries in one atomic write. Returns one vector of replies per entry.
     fn apply(&self, entries: Vec<CommittedEntry>) -> impl Future<Output = Result<Vec<Vec<Reply>>, StorageError>> + Send;

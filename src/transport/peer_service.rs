@@ -69,7 +69,7 @@ impl Peers {
         let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
         let supported = FeatureLevel(supported_level);
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let result = match self.node.admit(token, &secret, joiner, addresses, supported, within).await {
+        let result = match self.node.admit_supporting(token, &secret, joiner, addresses, supported, within).await {
             Ok(node_id) => admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name }),
             Err(MemberError::NotLeader { leader }) => {
                 let members = self.node.status().members;

@@ -65,7 +65,7 @@ pub async fn issue_token(cluster: &Cluster) -> bool {
 pub async fn admit(node: SimNode, supported: FeatureLevel) -> Result<u64, MemberError> {
     let addresses =
         MemberNode { node_id: 0, peer_address: format!("n{SPARE}:peer"), client_address: format!("n{SPARE}:client") };
-    node.admit(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
+    node.admit_supporting(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
 }
 
 /// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.

@@ -21,7 +21,7 @@ use crate::limits;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, decode_meta};
 use crate::storage::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
-use crate::storage::format::FORMAT_VERSION;
+use crate::storage::format::format_of;
 use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerMeta, StateDigest, StorageError};
 
@@ -97,7 +97,7 @@ impl RocksLedger {
             checkpoint.blocking_recv().map_err(io("call the ledger"))??;
             let files = hashes.hash_files(&dir.0)?;
             let summary = OfflineLedger::open(&dir.0)?.summary()?;
-            Ok(PinnedLedger { dir, data_format: FORMAT_VERSION, summary, files })
+            Ok(PinnedLedger { dir, data_format: format_of(summary.meta.cluster.level), summary, files })
         }
     }
 }
