@@ -164,6 +164,8 @@ pub(super) struct MembershipView {
     pub(super) diverged: BTreeSet<u64>,
     /// The ledgers differ and no majority agrees.
     pub(super) ledgers_disagree: bool,
+    /// Members whose next entry has been purged from the leader's log.
+    pub(super) need_snapshot: BTreeSet<u64>,
     /// For each member, the number of log entries that it is not known to have.
     pub(super) lag: BTreeMap<u64, u64>,
     /// Every id assigned so far is lower than this.
@@ -258,6 +260,16 @@ impl MembershipView {
         if plan.after.voters.is_empty() || !plan.after.holds() {
             return Err(MemberError::QuorumAtRisk(format!("{change} leaves {}", plan.after)));
         }
+        // No snapshot is sent while the ledgers disagree, so a voter that needs one answers
+        // heartbeats but stores nothing. A change that depends on it would stop all commits.
+        let can_commit =
+            |quorum: &Quorum| quorum.heard.iter().filter(|id| !self.need_snapshot.contains(id)).count() >= quorum.size();
+        if self.ledgers_disagree && !plan.is_begun && !(can_commit(&plan.before) && can_commit(&plan.after)) {
+            return Err(MemberError::QuorumAtRisk(format!(
+                "{change} depends on node {}, which cannot catch up while the ledgers disagree and must be removed first",
+                format_ids(&self.need_snapshot)
+            )));
+        }
         // Without a majority of healthy ledgers, the correct one could no longer be identified. A
         // change that has already started cannot be undone, so it is exempt.
         let diverged: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.diverged.contains(voter)).collect();
@@ -289,6 +301,7 @@ mod tests {
             reachable: heard.iter().copied().collect(),
             diverged: BTreeSet::new(),
             ledgers_disagree: false,
+            need_snapshot: BTreeSet::new(),
             lag: [(9, 0)].into(),
             next_node_id: 12,
         }

@@ -128,3 +128,34 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
         });
     }
 }
+
+/// The third voter returns too late for the log, and gets no snapshot while the other two differ.
+/// It answers heartbeats, but a quorum that depends on it would never commit again.
+#[test]
+fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
+    let purges = |swarm: &mut Swarm| (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+    run_scenario(0, purges, |cluster, _workload| async move {
+        let (right, _) = leader_and_term(&cluster);
+        let [wrong, late] = others(right)[..] else { unreachable!("three nodes") };
+        cluster.crash(late);
+        cluster.ledger(wrong).diverge_consistently();
+        for _ in 0..20 {
+            assert!(serves(&cluster, right).await);
+        }
+        sleep(NOTICED_WITHIN).await;
+        cluster.start(late).await;
+        sleep(NOTICED_WITHIN).await;
+
+        let (leader, _) = cluster.node(right).expect("it runs");
+        let remove = |node_id| leader.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
+        let refusal = remove(wrong).await.expect_err("the quorum would need the late node").to_string();
+        assert!(refusal.contains(&format!("depends on node {late}, which cannot catch up")), "{refusal}");
+        assert!(serves(&cluster, right).await);
+
+        remove(late).await.expect("the other two commit it");
+        cluster.retire(late);
+        remove(wrong).await.expect("both remaining voters commit it");
+        cluster.retire(wrong);
+        assert!(serves(&cluster, right).await);
+    });
+}

@@ -295,12 +295,19 @@ where
         let matched = metrics.replication.iter().flatten();
         let lag = matched
             .map(|(node_id, matched)| (*node_id, next.saturating_sub(matched.as_ref().map_or(0, |matched| matched.index + 1))));
+        let purged = metrics.purged.as_ref().map(|purged| purged.index);
+        let behind_purge = metrics
+            .replication
+            .iter()
+            .flatten()
+            .filter(|(node_id, matched)| **node_id != me && matched.as_ref().map(|matched| matched.index) < purged);
         let facts = MembershipView {
             voter_sets: membership.get_joint_config().clone(),
             members,
             reachable: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
             diverged: self.inner.divergence.diverged(),
             ledgers_disagree: self.inner.divergence.is_undecided(),
+            need_snapshot: behind_purge.map(|(node_id, _)| *node_id).collect(),
             lag: lag.collect(),
             next_node_id,
         };

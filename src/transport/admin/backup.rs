@@ -132,6 +132,11 @@ impl BackupSource {
         if self.handler.node().ledger_differs() {
             return Err(Failure::new(Reason::LedgerDiffers, RetryReason::LedgerDiffers.to_string()));
         }
+        if self.handler.node().status().ledgers_disagree {
+            let message =
+                "the members' ledgers differ and no majority agrees, so this one may be wrong: see `stampede check hash`";
+            return Err(Failure::new(Reason::LedgerDiffers, message));
+        }
         Ok(())
     }
 }

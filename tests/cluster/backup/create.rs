@@ -141,7 +141,7 @@ fn bad_arguments_name_their_cause() {
     let unmounted = unmounted.to_str().unwrap();
     assert_refused(&cluster.stampede(&["backup", "create", unmounted]), 1, &["cannot create", unmounted]);
     assert_refused(&cluster.stampede(&["backup", "list", unmounted]), 7, &["there is no folder"]);
-    assert_refused(&target.run(&cluster, "create", &["--max-rate", "5MB"]), 2, &["such as 32MiB"]);
+    assert_refused(&target.run(&cluster, "create", &["--max-rate", "fast"]), 2, &["such as 32MiB"]);
     assert_refused(&target.run(&cluster, "list", &[]), 7, &["is not a backup target"]);
     assert_refused(&target.run(&cluster, "prune", &[]), 2, &["--keep-last"]);
     assert_refused(&target.run(&cluster, "prune", &["--keep-last", "0"]), 2, &["--keep-last"]);
