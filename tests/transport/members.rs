@@ -113,7 +113,8 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
     members(&node).await.remove_member(remove(false)).await.unwrap();
     let removed = votes(ELSEWHERE).await.unwrap_err();
     assert_eq!(info(&removed).reason, "MEMBER_REMOVED");
-    assert!(removed.message().contains("stampede member add"), "{removed:?}");
+    // The removed node adds the next step when it exits. A peer never advises deleting data.
+    assert!(removed.message().contains("node 2 was removed") && !removed.message().contains("empty"), "{removed:?}");
     let again = members(&node).await.remove_member(remove(false)).await.unwrap().into_inner().plan.unwrap();
     assert!(again.was_done);
     assert_eq!(code_and_reason(admit(&node, admit_request(&node, 1, 1)).await).1, "TOKEN_REFUSED", "its token went with it");

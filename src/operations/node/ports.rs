@@ -62,14 +62,8 @@ impl Ports {
 
         let mut peers = JoinSet::new();
         let listener = bind("peer", listen.peer).await?;
-        let served = serve_peers(
-            listener,
-            running.node.clone(),
-            running.identity.clone(),
-            calls.clone(),
-            running.on_storage_error(),
-            close_peers.subscribe(),
-        );
+        let (node, identity) = (running.node.clone(), running.identity.clone());
+        let served = serve_peers(listener, node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
         let edge = Handler::start(running.node.clone(), secrets.serial_key.key, running.on_storage_error());

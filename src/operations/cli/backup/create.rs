@@ -37,7 +37,7 @@ pub(in crate::operations::cli) struct CreateArgs {
 }
 
 fn parse_size(text: &str) -> Result<Size, &'static str> {
-    text.parse().map_err(|()| "expected a whole number of B, KiB, MiB or GiB, such as 32MiB")
+    text.parse().map_err(|()| "expected a size with a unit, such as 32MiB or 50MB")
 }
 
 pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failure> {
