@@ -8,7 +8,8 @@ use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::status::{healthy_voters, status_within, voters};
+use super::assessment::{healthy_voters, voters};
+use super::status::status_within;
 use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::operations::cli::connection::{Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};

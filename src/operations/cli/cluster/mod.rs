@@ -1,5 +1,6 @@
 //! Cluster administration: `init` and `leader` here, and the other commands in submodules.
 
+mod assessment;
 mod diagnosis;
 pub(super) mod drain;
 pub(super) mod member;
