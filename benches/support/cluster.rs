@@ -51,6 +51,7 @@ impl Cluster {
             capacity: 1_000_000_000,
             face_value_idr: 10_000,
             payment_window_ms: 86_400_000,
+            floor: None,
         };
         cluster.admin(leader).open_series(series).await.expect("open series");
         cluster

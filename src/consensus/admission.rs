@@ -106,6 +106,8 @@ fn is_confirmation(command: &Command) -> bool {
         | Command::SettleRefund { .. }
         | Command::OpenSeries(_)
         | Command::SetPolicy(_)
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
         | Command::ExpireOrders { .. } => true,
         Command::PlaceOrder { .. }
         | Command::CancelOrder { .. }

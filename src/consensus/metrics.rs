@@ -81,9 +81,10 @@ impl Metrics {
                 Outcome::DocumentStamped { .. } => &self.replayed_stampings,
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
-                // A refusal is decided again each time, and no client retries the leader's own
-                // commands.
-                Outcome::Refused(_) | Outcome::OrdersExpired { .. } => continue,
+                // A refusal is decided again each time, and no client sends the other commands.
+                Outcome::Refused(_) | Outcome::OrdersExpired { .. } | Outcome::RestoreRecorded | Outcome::SerialsSkipped(_) => {
+                    continue;
+                }
             };
             if reply.replayed {
                 replayed.add(1);

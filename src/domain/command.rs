@@ -44,6 +44,17 @@ pub enum Command {
     ExpireOrders {
         limit: u32,
     },
+    /// Marks where a restored cluster leaves the history of `old_cluster`. `at_ms` is the Unix time
+    /// on the machine that restored it.
+    RecordRestore {
+        old_cluster: [u8; 16],
+        at_ms: u64,
+    },
+    /// Makes a gap of the series' remaining numbers below `floor`.
+    SkipSerials {
+        series: SeriesCode,
+        floor: u64,
+    },
 }
 
 impl Command {
@@ -52,6 +63,8 @@ impl Command {
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
+            Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
+            Self::RecordRestore { .. } | Self::SkipSerials { .. } => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -5,7 +5,7 @@ use super::order::Order;
 use super::payment::{Payment, PaymentOutcome};
 use super::policy::Policy;
 use super::refund::Refund;
-use super::series::Series;
+use super::series::{SerialGap, Series};
 use super::stamping::Stamping;
 use super::totals::Totals;
 
@@ -75,6 +75,8 @@ pub enum Outcome {
     OrdersExpired {
         count: u32,
     },
+    RestoreRecorded,
+    SerialsSkipped(SerialGap),
     Refused(Refusal),
 }
 
@@ -98,6 +100,11 @@ pub enum Refusal {
     PolicyVersionReused { field: &'static str },
     #[error("the existing series were opened with a different serial key")]
     OtherSerialKey,
+    #[error(
+        "the cluster was restored, and the lost history may have issued this series: give a floor above every number that it \
+         issued, or the first number if this code is new"
+    )]
+    FloorRequired,
     #[error("no such series")]
     SeriesUnknown,
     #[error("the series has too few free stamps")]
@@ -138,6 +145,7 @@ impl Refusal {
             Self::RefundReused { .. } => "REFUND_REUSED",
             Self::PolicyVersionReused { .. } => "POLICY_VERSION_REUSED",
             Self::OtherSerialKey => "OTHER_SERIAL_KEY",
+            Self::FloorRequired => "FLOOR_REQUIRED",
             Self::SeriesUnknown => "SERIES_UNKNOWN",
             Self::StockExhausted => "STOCK_EXHAUSTED",
             Self::OrderUnknown => "ORDER_UNKNOWN",
@@ -165,6 +173,7 @@ impl Refusal {
             Self::RefundReused { field },
             Self::PolicyVersionReused { field },
             Self::OtherSerialKey,
+            Self::FloorRequired,
             Self::SeriesUnknown,
             Self::StockExhausted,
             Self::OrderUnknown,
@@ -206,6 +215,7 @@ impl Refusal {
             | Self::RefundReused { .. }
             | Self::PolicyVersionReused { .. }
             | Self::OtherSerialKey
+            | Self::FloorRequired
             | Self::OrderIssued
             | Self::OrderExpired
             | Self::OrderVoided

@@ -19,6 +19,8 @@
 //!   by its digest.
 //! - **policy**: the share that a voluntary void refunds, and the window in which a void is
 //!   allowed. The money that is not refunded is *held*.
+//! - **gap**: serial numbers that the history lost in a [restore] may have issued. They are never
+//!   issued again. A series whose gap reaches its end is *sealed*.
 //! - **place**: the position of a command in the log, which totally orders all commands
 //!   ([`Place`]).
 //!
@@ -27,8 +29,9 @@
 //! property tests. The simulation checks them on every replica, at short intervals and at the end,
 //! and checks state transitions at every entry.
 //!
-//! - A serial number only ever belongs to one order.
-//! - capacity = issued + voided + reserved + free, for every series.
+//! - A serial number only ever belongs to one order, and none in a gap belongs to any.
+//! - capacity = issued + voided + gaps + reserved + free, for every series. Only a gap can leave
+//!   fewer stamps than are reserved.
 //! - received = issued value + held + refund due + refunded, at every log index. A payment has
 //!   either issued stamps or a refund, never both.
 //! - A recorded payment never changes. A refund changes once, when it is settled.
@@ -50,6 +53,7 @@ pub mod order;
 pub mod payment;
 pub mod policy;
 pub mod refund;
+pub mod restore;
 pub mod serial_code;
 pub mod series;
 pub mod stamping;
@@ -68,6 +72,6 @@ pub use order::{Issue, Order, OrderState};
 pub use payment::{Payment, PaymentOutcome};
 pub use policy::{Policy, PolicyTerms};
 pub use refund::{Refund, RefundReason, Settlement};
-pub use series::{KeyCheck, SerialRange, Series};
+pub use series::{KeyCheck, SerialGap, SerialRange, Series};
 pub use stamping::Stamping;
 pub use totals::{PaymentCounts, Totals};

@@ -25,13 +25,23 @@ pub struct Series {
     /// Stamps promised to orders that wait for their payment.
     pub reserved: u64,
     pub opened: Place,
+    /// In ascending order, and none is empty.
+    pub gaps: Vec<SerialGap>,
+}
+
+/// Serial numbers that a lost history may have issued, and that are therefore never issued again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SerialGap {
+    pub first: u64,
+    /// Exclusive.
+    pub end: u64,
 }
 
 impl Series {
     /// A series as it is when it is new: nothing issued, nothing reserved.
     #[must_use]
     pub const fn opened(terms: &SeriesTerms, opened: Place) -> Self {
-        let SeriesTerms { code, first_number, capacity, face_value, payment_window_ms, key_check } = *terms;
+        let SeriesTerms { code, first_number, capacity, face_value, payment_window_ms, key_check, floor: _ } = *terms;
         Self {
             code,
             first_number,
@@ -43,6 +53,7 @@ impl Series {
             voided: 0,
             reserved: 0,
             opened,
+            gaps: Vec::new(),
         }
     }
 
@@ -52,17 +63,50 @@ impl Series {
         LedgerTime(now.0.saturating_add(self.payment_window_ms))
     }
 
-    /// Stamps given out so far, those that are void by now among them: the next number is
-    /// `first_number` and so many.
+    /// Stamps given out so far, including those that are void by now.
     #[must_use]
     pub const fn given_out(&self) -> u64 {
         self.issued + self.voided
     }
 
-    /// Stamps neither given out nor promised.
+    /// Serial numbers in gaps.
+    #[must_use]
+    pub fn skipped(&self) -> u64 {
+        self.gaps.iter().map(|gap| gap.end - gap.first).sum()
+    }
+
+    /// The number of the next stamp, or [`Self::end_number`] if none is left.
+    #[must_use]
+    pub fn next_number(&self) -> u64 {
+        self.first_number.get() + self.given_out() + self.skipped()
+    }
+
+    /// The number after the last one of the series.
+    #[must_use]
+    pub const fn end_number(&self) -> u64 {
+        self.first_number.get() + self.capacity
+    }
+
+    /// Stamps that can still be issued, whether they are reserved or not.
+    #[must_use]
+    pub fn remaining(&self) -> u64 {
+        self.end_number() - self.next_number()
+    }
+
+    /// Stamps that remain and are not reserved. A gap can leave fewer than are reserved.
     #[must_use]
     pub fn free(&self) -> u64 {
-        self.capacity - self.given_out() - self.reserved
+        self.remaining().saturating_sub(self.reserved)
+    }
+
+    /// Makes a gap of the numbers that remain below `floor`, and returns it. It may be empty.
+    pub(super) fn skip_to(&mut self, floor: u64) -> SerialGap {
+        let first = self.next_number();
+        let gap = SerialGap { first, end: floor.clamp(first, self.end_number()) };
+        if gap.end > first {
+            self.gaps.push(gap);
+        }
+        gap
     }
 
     /// Promises free stamps to an order. The caller has seen that there are enough.
@@ -77,8 +121,7 @@ impl Series {
 
     /// Issues the next free stamps. The caller has seen that there are enough.
     pub(super) fn issue(&mut self, quantity: Quantity) -> SerialRange {
-        let first = StampNumber::new(self.first_number.get() + self.given_out())
-            .expect("SeriesTerms ensures that the last number is valid");
+        let first = StampNumber::new(self.next_number()).expect("SeriesTerms ensures that the last number is valid");
         self.issued += u64::from(quantity.get());
         SerialRange { series: self.code, first, quantity }
     }
@@ -122,6 +165,7 @@ pub struct SeriesTerms {
     face_value: Rupiah,
     payment_window_ms: u64,
     key_check: KeyCheck,
+    floor: Option<u64>,
 }
 
 /// A term that breaks its limit.
@@ -156,7 +200,29 @@ impl SeriesTerms {
         let face_value = within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;
         let (min, max) = (limits::PAYMENT_WINDOW_MS_MIN, limits::PAYMENT_WINDOW_MS_MAX);
         let payment_window_ms = within("payment_window_ms", payment_window_ms.into(), min, max)?;
-        Ok(Self { code, first_number, capacity, face_value: Rupiah::from_idr(face_value), payment_window_ms, key_check })
+        let face_value = Rupiah::from_idr(face_value);
+        Ok(Self { code, first_number, capacity, face_value, payment_window_ms, key_check, floor: None })
+    }
+
+    /// Sets the first number to issue. The numbers below it become a gap.
+    ///
+    /// # Errors
+    /// The floor is neither a number of the series nor its end.
+    pub fn with_floor(self, floor: Option<u64>) -> Result<Self, InvalidTerm> {
+        let within = |floor: u64| checked_range(floor.into(), self.first_number.get(), self.end_number());
+        let floor = floor.map(within).transpose().map_err(|limit| InvalidTerm { field: "floor", limit })?;
+        Ok(Self { floor, ..self })
+    }
+
+    #[must_use]
+    pub const fn floor(&self) -> Option<u64> {
+        self.floor
+    }
+
+    /// The number after the last one of the series.
+    #[must_use]
+    pub const fn end_number(&self) -> u64 {
+        self.first_number.get() + self.capacity
     }
 
     #[must_use]

@@ -39,6 +39,8 @@ pub struct Totals {
     pub policy_version: u32,
     /// The ledger's clock: the highest time that any entry carried.
     pub ledger_time: LedgerTime,
+    /// The log index at which the latest restore left the old history, or 0 if there was none.
+    pub restored_at_index: u64,
 }
 
 /// Recorded payments by what became of them. All but the applied ones fell due, whether they are
@@ -76,6 +78,12 @@ impl PaymentCounts {
 }
 
 impl Totals {
+    /// Whether the ledger was restored, so that a lost history may have issued more than it knows.
+    #[must_use]
+    pub const fn is_restored(&self) -> bool {
+        self.restored_at_index > 0
+    }
+
     /// Value of the orders that are issued now.
     #[must_use]
     pub const fn issued_value(&self) -> Rupiah {

@@ -14,6 +14,7 @@ pub mod http;
 pub mod metrics;
 pub mod node;
 pub mod peer_watch;
+pub mod restore;
 pub mod serial_key;
 pub mod status_watcher;
 pub mod storage_stats;

@@ -6,7 +6,7 @@ use super::codec::{AuditBodyRef, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
 use crate::domain::ledger::Edit;
-use crate::domain::{self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Overlay, Place, Reply};
+use crate::domain::{self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply};
 
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,6 +53,10 @@ pub(super) fn apply_entry_to_stored<V: LedgerView>(
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
             (replies, expired) = apply_batch(overlay, meta.cluster.level, entry.position.index, batch)?;
+            if replies.first().is_some_and(|reply| reply.outcome == Outcome::RestoreRecorded) {
+                // The old cluster's tokens must admit no node to the new one.
+                meta.cluster.tokens.clear();
+            }
             if let Some(command) = &batch.cluster {
                 let now = overlay.totals()?.ledger_time;
                 cluster_outcome = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));

@@ -1,7 +1,7 @@
 //! Audit record types, shared by the codec, the state digest and [`super::audit`].
 
 use super::cluster::ClusterOutcome;
-use super::{CommandBatch, LogPosition, Membership};
+use super::{CommandBatch, CommittedEntry, EntryBody, LogPosition, Membership};
 use crate::domain::{Command, LedgerTime, OrderId, Reply};
 
 /// The BLAKE3 hash of an audit record's bytes. Exports call it the record's `name`.
@@ -38,6 +38,19 @@ pub struct AuditRecord {
     /// The ledger time after the entry.
     pub ledger_time: LedgerTime,
     pub body: AuditBody,
+}
+
+impl AuditRecord {
+    /// The log entry whose result this is.
+    #[must_use]
+    pub fn entry(&self) -> CommittedEntry {
+        let body = match &self.body {
+            AuditBody::Blank => EntryBody::Blank,
+            AuditBody::Membership(membership) => EntryBody::Membership(membership.clone()),
+            AuditBody::Commands { batch, .. } => EntryBody::Commands(batch.clone()),
+        };
+        CommittedEntry { position: self.position, body }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq)]

@@ -5,6 +5,7 @@
 //! NODE        NodeIdentity (format version, node id, cluster); created last,
 //!             and synced before the node's first vote
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
+//! RESTORING   present until a restore is complete; no node starts on the directory meanwhile
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/
@@ -38,6 +39,7 @@ pub use crate::proto::storage::NodeIdentity;
 pub use crate::aliases::storage_data_dir::*;
 
 const JOINER: &str = "JOINER";
+pub(super) const RESTORING: &str = "RESTORING";
 
 #[derive(Debug)]
 pub struct DataDir {
@@ -66,6 +68,11 @@ impl DataDir {
     pub fn open(path: &Path, node_id: u64) -> Result<Self, StorageError> {
         create_dir_durably(path)?;
         let lock = lock(path)?;
+        reject_unfinished_restore(path)?;
+        Self::open_locked(path, node_id, lock)
+    }
+
+    pub(super) fn open_locked(path: &Path, node_id: u64, lock: File) -> Result<Self, StorageError> {
         let found = read_file(&path.join(NODE))?.map(|bytes| decode_identity_of_node(path, &bytes, node_id)).transpose()?;
         let identity = Arc::new(IdentityFile::new(path, found.clone().unwrap_or_default()));
         let data = Self { path: path.to_owned(), identity, lock };
@@ -85,6 +92,7 @@ impl DataDir {
     /// # Errors
     /// `NODE` is unreadable, corrupt or in an unsupported format.
     pub fn identity_at(path: &Path) -> Result<Option<NodeIdentity>, StorageError> {
+        reject_unfinished_restore(path)?;
         let Some(bytes) = read_file(&path.join(NODE))? else { return Ok(None) };
         let identity = decode_identity(path, &bytes)?;
         Ok(Some(identity))
@@ -216,31 +224,46 @@ impl DataDir {
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
     pub fn open_stores(&self) -> Result<(RocksLog, RocksLedger), StorageError> {
-        self.require_store_files()?;
-        let log = RocksLog::open(&self.log_path())?;
-        let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
+        let (log, ledger) = (self.open_log()?, self.open_ledger()?);
         check_no_gap(&log.read_state()?, &ledger.meta())?;
+        Ok((log, ledger))
+    }
+
+    pub(super) fn open_log(&self) -> Result<RocksLog, StorageError> {
+        self.require_file("log/CURRENT")?;
+        // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
+        if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
+            return Err(self.missing_part_error("write-ahead log in log/"));
+        }
+        RocksLog::open(&self.log_path())
+    }
+
+    pub(super) fn open_ledger(&self) -> Result<RocksLedger, StorageError> {
+        self.require_file("ledger/CURRENT")?;
+        let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path())?;
         // A ledger that was put here offline may be of a higher level than the directory.
         let level = ledger.meta().cluster.level;
         check_format(&self.ledger_path().display().to_string(), format_of(level))?;
         self.identity.pledge(level)?;
-        Ok((log, ledger.in_directory(self.identity.clone())))
+        Ok(ledger.in_directory(self.identity.clone()))
     }
 
-    /// Checks for the files that RocksDB and the ledger would otherwise silently recreate as empty.
-    fn require_store_files(&self) -> Result<(), StorageError> {
-        let missing = |part: &str| Err(self.incomplete_error(&format!("{NODE} exists, but there is no {part}")));
-        for part in ["log/CURRENT", "ledger/CURRENT"] {
-            if !self.path.join(part).is_file() {
-                return missing(part);
-            }
-        }
-        // RocksDB has a write-ahead log from its first open, and treats a missing one as empty.
-        if !list_dir(&self.log_path())?.iter().any(|name| name.ends_with(".log")) {
-            return missing("write-ahead log in log/");
-        }
-        Ok(())
+    /// Checks for a file that RocksDB or the ledger would otherwise silently recreate as empty.
+    fn require_file(&self, part: &str) -> Result<(), StorageError> {
+        if self.path.join(part).is_file() { Ok(()) } else { Err(self.missing_part_error(part)) }
     }
+
+    fn missing_part_error(&self, part: &str) -> StorageError {
+        self.incomplete_error(&format!("{NODE} exists, but there is no {part}"))
+    }
+}
+
+fn reject_unfinished_restore(path: &Path) -> Result<(), StorageError> {
+    if !path.join(RESTORING).exists() {
+        return Ok(());
+    }
+    let advice = "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
+    Err(StorageError::Unusable(format!("{} holds an unfinished restore: {advice}", path.display())))
 }
 
 /// Checks that no entries are missing between the ledger and the start of the log.

@@ -24,6 +24,7 @@ mod identity_file;
 pub mod keys;
 pub mod ledger;
 pub mod log;
+pub mod offline;
 mod stats;
 mod wal;
 

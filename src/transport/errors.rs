@@ -89,6 +89,7 @@ reasons! {
     RefundReused "REFUND_REUSED" AlreadyExists None;
     PolicyVersionReused "POLICY_VERSION_REUSED" AlreadyExists None;
     OtherSerialKey "OTHER_SERIAL_KEY" FailedPrecondition None;
+    FloorRequired "FLOOR_REQUIRED" FailedPrecondition None;
     SeriesUnknown "SERIES_UNKNOWN" NotFound None;
     StockExhausted "STOCK_EXHAUSTED" ResourceExhausted None;
     OrderUnknown "ORDER_UNKNOWN" NotFound None;
@@ -206,6 +207,7 @@ impl Failure {
             Refusal::RefundReused { .. } => Reason::RefundReused,
             Refusal::PolicyVersionReused { .. } => Reason::PolicyVersionReused,
             Refusal::OtherSerialKey => Reason::OtherSerialKey,
+            Refusal::FloorRequired => Reason::FloorRequired,
             Refusal::SeriesUnknown => Reason::SeriesUnknown,
             Refusal::StockExhausted => Reason::StockExhausted,
             Refusal::OrderUnknown => Reason::OrderUnknown,

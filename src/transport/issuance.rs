@@ -13,7 +13,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::serial_code::{self, Forged};
-use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber};
+use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber, restore};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -55,23 +55,27 @@ impl<N: LedgerNode> Issuance<N> {
     ) -> Result<v1::VerifySerialResponse, Failure> {
         let stamp = v1::VerifySerialResponse { series_code: series.to_string(), number: number.get(), ..Default::default() };
         let look_up = move |view: &N::View| {
-            let Some(holder) = view.holder(series, number)? else { return Ok((view.series(series)?, None, None)) };
+            let Some(holder) = view.holder(series, number)? else {
+                let series = view.series(series)?;
+                let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
+                return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
+            };
             let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
             let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
             let stamping = match view.document(series, number)? {
                 Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
                 None => None,
             };
-            Ok((view.series(series)?, Some(order), stamping))
+            Ok((view.series(series)?, Ok((order, stamping))))
         };
-        let (mark, (series, order, stamping)) = self.handler.read(consistency, within, look_up).await?;
+        let (mark, (series, held)) = self.handler.read(consistency, within, look_up).await?;
         if let Some(series) = series {
             self.handler.cache_key_check(&series)?;
         }
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
-        let Some(order) = order else {
-            response.set_status(v1::SerialStatus::Unknown);
-            return Ok(response);
+        let (order, stamping) = match held {
+            Ok(held) => held,
+            Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
         };
         response.order_id = order.id.to_string();
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));

@@ -131,7 +131,8 @@ impl PeerService for Peers {
                 // the log.
                 let made = status.initialized || status.term > 0;
                 let serial_key_check = self.identity.serial_key_check.clone();
-                Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made, serial_key_check }))
+                let restored = self.node.restored_members().is_some();
+                Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made, restored, serial_key_check }))
             })
             .await
     }

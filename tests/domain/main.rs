@@ -6,6 +6,7 @@
 
 mod precedence;
 mod properties;
+mod restore;
 mod serial_code;
 mod support;
 mod tables;

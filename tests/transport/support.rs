@@ -195,6 +195,7 @@ pub(crate) fn series(code: &str) -> OpenSeriesRequest {
         capacity: 100,
         face_value_idr: 10_000,
         payment_window_ms: 3_600_000,
+        floor: None,
     }
 }
 

@@ -28,10 +28,14 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// Initialises a cluster of `members`, which must include this node. Call it once, on one node.
+    /// A restored node has its members already ([`Self::restored_members`]), and ignores these.
     ///
     /// # Errors
     /// See [`InitError`].
     pub async fn initialize(&self, members: Vec<MemberNode>) -> Result<(), InitError> {
+        if self.restored_members().is_some() {
+            return self.start_restored_cluster().await;
+        }
         let mut voters = BTreeMap::new();
         for member in members {
             let node_id = member.node_id;

@@ -95,6 +95,10 @@ where
     /// # Errors
     /// The last obstacle, if it outlasted `within` or another node became the leader.
     pub async fn raise_initial_level(&self, within: Duration) -> Result<(), MemberError> {
+        if self.level() >= self.inner.ledger.supported_level() {
+            // A restore has raised it, or there is no higher one.
+            return Ok(());
+        }
         let deadline = TypeConfig::<RT>::now() + within;
         loop {
             match self.raise_level(LevelSurvey::lowest_supported, deadline).await {

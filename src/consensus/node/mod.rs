@@ -5,6 +5,8 @@ pub(super) mod drain;
 mod levels;
 pub(super) mod membership;
 pub(super) mod peer_rpc;
+mod restored;
+mod startup;
 pub(super) mod status;
 mod tasks;
 
@@ -44,7 +46,7 @@ use super::types::TypeConfig;
 use crate::domain::Command;
 use crate::limits;
 use crate::planted::{self, Bug};
-use crate::storage::{LedgerMeta, LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
+use crate::storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tasks::{disk_floor, disk_stall, divergence, expiry};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
@@ -146,9 +148,10 @@ where
         peers: P,
         clock: Clock,
     ) -> Result<Self, StartError> {
-        let (log, _) = RaftLog::open(log).await?;
-        check_no_gap(&log, &ledger)?;
-        ensure_snapshot_covers_purged_log(&log, &ledger).await?;
+        let (log, stored) = RaftLog::open(log).await?;
+        let config = restored::hold_elections(config, stored.vote);
+        startup::check_no_gap(&log, &ledger)?;
+        startup::ensure_snapshot_covers_purged_log(&log, &ledger).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
         let (state_machine, applied_end) = StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
@@ -383,43 +386,6 @@ where
         let _ = self.inner.raft.shutdown().await;
         self.inner.log.save_committed_now();
     }
-}
-
-/// Fails if the log was purged past the ledger. openraft would silently skip the gap.
-fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
-    let next = applied_end_of(&ledger.meta()).max(snapshot_end(ledger));
-    let first = log.first_index();
-    if next < first {
-        return Err(StorageError::Unusable(format!("the ledger needs log entry {next}, the log starts at {first}")));
-    }
-    Ok(())
-}
-
-/// Builds a snapshot if the newest one ends before the log begins.
-///
-/// Otherwise a follower that needs purged entries would be sent that stale snapshot endlessly. A
-/// crash causes this when the ledger kept entries that the log lost (applies may run ahead of the
-/// local log sync), or when it falls between switching to an installed snapshot and adopting it.
-/// openraft then restarts the log after the ledger's position, but accepts any snapshot.
-async fn ensure_snapshot_covers_purged_log<L: LogStore, S: LedgerStore>(
-    log: &RaftLog<L>,
-    ledger: &S,
-) -> Result<(), StorageError> {
-    let applied = applied_end_of(&ledger.meta());
-    let log_will_begin = if applied > log.next_index() { applied } else { log.first_index() };
-    if snapshot_end(ledger) < log_will_begin {
-        ledger.build_snapshot().await?;
-    }
-    Ok(())
-}
-
-/// The index after the last applied entry.
-fn applied_end_of(meta: &LedgerMeta) -> u64 {
-    meta.applied.map_or(0, |applied| applied.index + 1)
-}
-
-fn snapshot_end<S: LedgerStore>(ledger: &S) -> u64 {
-    ledger.current_snapshot().map_or(0, |(meta, _)| applied_end_of(&meta))
 }
 
 /// Aborts waiting writes and reads while this node is isolated.

@@ -7,7 +7,7 @@ use openraft::errors::Fatal;
 use openraft::metrics::RaftMetrics;
 use openraft::{AsyncRuntime, ServerState};
 
-use super::Node;
+use super::{Node, restored};
 use crate::consensus::api::{MemberStatus, NodeStatus, Role};
 use crate::consensus::health::leadership::{has_quorum_contact, has_recent_ack};
 use crate::consensus::peer_link::{PeerLink, Peers};
@@ -31,7 +31,8 @@ where
         let ledger = self.inner.ledger.meta();
         let (committed, last) = self.inner.log.committed_and_last();
         let membership = metrics.membership_config.membership();
-        let initialized = metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
+        let has_members = metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
+        let initialized = has_members && !restored::awaits_init(&metrics.vote);
         let matched = |node_id| {
             let replication = metrics.replication.as_ref()?;
             Some(replication.get(&node_id)?.as_ref()?.index)

@@ -10,8 +10,10 @@ mod expire_orders;
 mod open_series;
 mod place_order;
 mod record_payment;
+mod record_restore;
 mod set_policy;
 mod settle_refund;
+mod skip_serials;
 mod stamp_document;
 mod void_order;
 
@@ -62,6 +64,8 @@ pub fn apply_at_level<V: LedgerView>(
         Command::SettleRefund { payment, amount, reference } => settle_refund::decide(view, step, payment, *amount, reference),
         Command::SetPolicy(terms) => set_policy::decide(view, step, *terms),
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
+        Command::RecordRestore { .. } => record_restore::decide(view, step),
+        Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
     }
 }
 

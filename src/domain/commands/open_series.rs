@@ -19,7 +19,12 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -
     if view.first_series()?.is_some_and(|first| first.key_check != terms.key_check()) {
         return Ok(Decision::refused(step.place, Refusal::OtherSerialKey));
     }
-    let series = Series::opened(terms, step.place);
+    let mut series = Series::opened(terms, step.place);
+    match terms.floor() {
+        Some(floor) => _ = series.skip_to(floor),
+        None if view.totals()?.is_restored() => return Ok(Decision::refused(step.place, Refusal::FloorRequired)),
+        None => {}
+    }
     Ok(Decision::done(step.place, Outcome::SeriesOpened, vec![Change::Series(series)]))
 }
 
@@ -30,5 +35,12 @@ fn first_difference(opened: &Series, terms: &SeriesTerms) -> Option<&'static str
         ("face_value_idr", opened.face_value == terms.face_value()),
         ("payment_window_ms", opened.payment_window_ms == terms.payment_window_ms()),
         ("key_check", opened.key_check == terms.key_check()),
+        ("floor", terms.floor().is_none_or(|floor| floor <= lowest_issuable(opened))),
     ])
+}
+
+/// No number below this one was or will be issued. Success with a higher floor would be a false
+/// promise.
+fn lowest_issuable(series: &Series) -> u64 {
+    series.gaps.iter().fold(series.first_number.get(), |lowest, gap| if gap.first == lowest { gap.end } else { lowest })
 }

@@ -86,11 +86,14 @@ fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<V
         return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
     }
     let mut series = series_of_order(view, order.series)?;
-    if order.is_awaiting_payment() {
-        // Its own reservation: the test below cannot fail for it.
+    let available = if order.is_awaiting_payment() {
+        // Its stamps are reserved, so they remain unless a restore put them into a gap.
         series.release(order.quantity);
-    }
-    if series.free() < u64::from(order.quantity.get()) {
+        series.remaining()
+    } else {
+        series.free()
+    };
+    if available < u64::from(order.quantity.get()) {
         return Ok(Verdict::RefundDue(PaymentOutcome::NoStock));
     }
     Ok(Verdict::Issue { order, series })

@@ -29,16 +29,18 @@ pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
     found
 }
 
-/// Every stamp lies in `first_number .. first_number + issued + voided`. With no stamp twice and as
-/// many stamps as the series says ([`super::stock_adds_up`]), this run has no gap.
+/// Every stamp lies below its series' next number, and outside its gaps. With no stamp twice and as
+/// many stamps as the series says ([`super::stock_adds_up`]), no other number is left out.
 #[must_use]
 pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
     let outside = ledger.all_orders().filter(|order| {
         let Some(range) = order.serials() else { return false };
         let Some(series) = ledger.peek_series(range.series) else { return true };
-        let run = series.first_number.get()..series.first_number.get() + series.issued + series.voided;
+        let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
+        let run = series.first_number.get()..series.first_number.get() + series.issued + series.voided + skipped;
         let past_last = range.first.get() + u64::from(range.quantity.get());
-        range.first.get() < run.start || past_last > run.end
+        let is_in_gap = series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
+        range.first.get() < run.start || past_last > run.end || is_in_gap
     });
     outside.map(|order| Violation::SerialOutsideRange { order: order.id }).collect()
 }
@@ -47,7 +49,7 @@ pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
 mod tests {
     use super::super::fixture::{ALSO_ISSUED, AWAITING, ISSUED, VOIDED, clean, series};
     use super::*;
-    use crate::domain::{OrderState, Quantity, StampNumber};
+    use crate::domain::{Change, OrderState, Quantity, SerialGap, Series, StampNumber};
 
     fn with_first(at: u64) -> MemoryLedger {
         let mut ledger = clean();
@@ -84,6 +86,14 @@ mod tests {
         });
         let shared = |number, second| Violation::DuplicateSerial { series: series(), number, first: ISSUED, second };
         assert_eq!(no_serial_twice(&ledger), [shared(103, ALSO_ISSUED), shared(106, VOIDED), shared(107, AWAITING)]);
+    }
+
+    #[test]
+    fn serials_in_a_gap_are_detected() {
+        let mut ledger = clean();
+        let gaps = vec![SerialGap { first: 105, end: 106 }];
+        ledger.absorb(Change::Series(Series { gaps, ..ledger.peek_series(series()).expect("in the fixture").clone() }));
+        assert_eq!(serials_within_their_series(&ledger), [Violation::SerialOutsideRange { order: ALSO_ISSUED }]);
     }
 
     #[test]

@@ -32,7 +32,9 @@ pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
         compare("voided", series.voided, voided);
         compare("reserved", series.reserved, reserved);
         // The orders must not take more stamps than the series has.
-        compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved));
+        // A gap may take the stamps that were reserved, so the two do not add up.
+        let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
+        compare("capacity", series.capacity, series.capacity.max(issued + voided + reserved.max(skipped)));
     }
     // Orders of series that do not exist.
     for (series, (issued, voided, reserved)) in counted {

@@ -40,7 +40,8 @@ impl Contradiction {
             Self::Stock => {
                 let sum = |of: fn(&Series) -> u64| series.iter().map(|series| u128::from(of(series))).sum::<u128>();
                 let is_over = |series: &Series| {
-                    let promised = [series.issued, series.voided, series.reserved].map(u128::from).iter().sum::<u128>();
+                    let withheld = series.reserved.max(series.skipped());
+                    let promised = [series.issued, series.voided, withheld].map(u128::from).iter().sum::<u128>();
                     promised > u128::from(series.capacity)
                 };
                 sum(|series| series.issued) != u128::from(totals.serials_issued)

@@ -6,7 +6,7 @@
 use prost::Message as _;
 
 use super::catalog::{self, Owner};
-use super::manifest::{Backup, VERSION, check_version};
+use super::manifest::{Backup, State, VERSION, check_version};
 use super::target::{AUDIT, PENDING, Target};
 use super::{Amount, Observer, hash_of, is_hash};
 use crate::operations::exit::{Code, Failure};
@@ -87,38 +87,70 @@ pub fn reach(segments: &[Segment], log_index: u64) -> u64 {
     segments.iter().fold(log_index, extend)
 }
 
+/// Reader of the archived records after a backup, one segment at a time.
+pub struct Reader<'a> {
+    target: &'a Target,
+    backup: &'a Backup,
+    segments: std::vec::IntoIter<Segment>,
+    chain: Chain,
+    next_index: u64,
+    /// The last log index of the archive, or of the backup if that is higher.
+    pub last_index: u64,
+}
+
+impl<'a> Reader<'a> {
+    /// # Errors
+    /// The target cannot be read.
+    pub async fn after(target: &'a Target, backup: &'a Backup) -> Result<Self, Failure> {
+        let (segments, state) = (segments(target).await?, &backup.manifest.state);
+        let last_index = segments.iter().map(|segment| segment.last_index).fold(state.log_index, u64::max);
+        let (chain, next_index) = (chain_after(state)?, state.log_index + 1);
+        Ok(Self { target, backup, segments: segments.into_iter(), chain, next_index, last_index })
+    }
+
+    /// Returns the next records as they are stored, or `None` at the end.
+    ///
+    /// # Errors
+    /// A segment is missing, damaged or foreign, or does not continue the backup's hash chain.
+    pub async fn next(&mut self) -> Result<Option<Vec<Vec<u8>>>, Failure> {
+        let next = self.next_index;
+        let Some(segment) = self.segments.find(|segment| segment.last_index >= next) else { return Ok(None) };
+        if segment.first_index > next {
+            let (last, id) = (segment.first_index - 1, &self.backup.id);
+            return Err(broken(format!("the audit archive lacks records {next} to {last}, which follow backup {id}")));
+        }
+        let records = (segment.first_index..).zip(segment.read(self.target, &self.backup.manifest.cluster_id).await?);
+        let records: Vec<_> = records.filter(|(index, _)| *index >= next).map(|(_, record)| record).collect();
+        let linked = records.iter().try_for_each(|record| self.chain.follow_unread(record).map(drop));
+        linked.map_err(|error| segment.refused(format_args!("does not continue the history: {error}")))?;
+        self.next_index = segment.last_index + 1;
+        Ok(Some(records))
+    }
+}
+
+fn chain_after(state: &State) -> Result<Chain, Failure> {
+    let mut head = AuditHash::GENESIS;
+    hex::decode_to_slice(&state.audit_head, &mut head.0)
+        .map_err(|error| broken(format!("the backup at log index {} has an invalid audit head: {error}", state.log_index)))?;
+    Ok(Chain::behind(LogPosition { term: state.log_term, index: state.log_index }, head))
+}
+
 /// Feeds `replay`, which must be at the state of `backup`, with every archived record after it, and
-/// checks the invariants at the end. `visit` gets each record, as stored, once it has been replayed.
+/// checks the invariants at the end.
 ///
 /// # Errors
-/// A segment is missing, damaged or foreign, or does not continue this backup's history.
-pub async fn follow(
-    target: &Target,
-    backup: &Backup,
-    replay: &mut Replay,
-    observer: &dyn Observer,
-    mut visit: impl FnMut(&[u8]) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let segments = segments(target).await?;
-    let start = backup.manifest.state.log_index;
-    let Some(end) = segments.iter().map(|segment| segment.last_index).max().filter(|end| *end > start) else { return Ok(()) };
-    observer.begin("replaying the archive", Amount::Entries(end - start));
-    let mut next = start + 1;
-    for segment in &segments {
-        if segment.last_index < next {
-            continue;
-        }
-        if segment.first_index > next {
-            let last = segment.first_index - 1;
-            return Err(broken(format!("the audit archive lacks records {next} to {last}, which follow backup {}", backup.id)));
-        }
-        let records = segment.read(target, &backup.manifest.cluster_id).await?;
-        for (_, record) in (segment.first_index..).zip(records).filter(|(index, _)| *index >= next) {
-            replay.feed(&record).map_err(|error| segment.refused(format_args!("does not continue the history: {error}")))?;
-            visit(&record)?;
-            observer.advance(1);
-        }
-        next = segment.last_index + 1;
+/// As [`Reader::next`], or a record breaks the ledger's rules.
+pub async fn follow(target: &Target, backup: &Backup, replay: &mut Replay, observer: &dyn Observer) -> Result<(), Failure> {
+    let mut archive = Reader::after(target, backup).await?;
+    let entries = archive.last_index - backup.manifest.state.log_index;
+    if entries == 0 {
+        return Ok(());
+    }
+    observer.begin("replaying the archive", Amount::Entries(entries));
+    while let Some(records) = archive.next().await? {
+        let replayed = records.iter().try_for_each(|record| replay.feed(record).map(drop));
+        replayed.map_err(|error| broken(format!("the audit archive does not continue the history: {error}")))?;
+        observer.advance(records.len() as u64);
     }
     replay.violations().first().map_or(Ok(()), |violation| Err(broken(format!("after the archived records, {violation}"))))
 }
@@ -160,13 +192,7 @@ impl Tail {
                     .map_err(|error| last.refused(error))?;
                 Ok(Some(Self { last_index: last.last_index, chain }))
             }
-            None => {
-                let mut head = AuditHash::GENESIS;
-                hex::decode_to_slice(&oldest.audit_head, &mut head.0)
-                    .map_err(|error| broken(format!("the oldest backup has an invalid audit head: {error}")))?;
-                let position = LogPosition { term: oldest.log_term, index: oldest.log_index };
-                Ok(Some(Self { last_index: oldest.log_index, chain: Chain::behind(position, head) }))
-            }
+            None => Ok(Some(Self { last_index: oldest.log_index, chain: chain_after(oldest)? })),
         }
     }
 

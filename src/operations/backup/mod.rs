@@ -10,8 +10,6 @@
 //! pending/<id>.json            the manifest of a backup in progress
 //! pruning/<uuid>               the marker of a prune in progress
 //! ```
-//!
-//! A restore starts with [`catalog::find`], [`verify::fetch_verified`] and [`archive::follow`].
 
 pub mod archive;
 pub mod catalog;

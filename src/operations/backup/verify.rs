@@ -1,7 +1,7 @@
 //! Backup verification: fetches the files, checks them, and replays the history that they contain.
 
 use std::fmt::Display;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -11,32 +11,20 @@ use super::catalog::StoredFiles;
 use super::manifest::{Backup, LedgerFile, State};
 use super::target::Target;
 use super::{Amount, Observer, damaged};
+use crate::domain::LedgerTime;
 use crate::limits::BACKUP_PART_BYTES;
 use crate::operations::exit::{Code, Failure};
-use crate::storage::audit::{Replay, ReplayError};
+use crate::storage::audit::Replay;
 use crate::storage::ledger::snapshot::backup::OfflineLedger;
 use crate::storage::{LedgerMeta, StorageError};
 
-/// The ledger of a backup that passed every check.
-pub struct Verified {
-    /// As stored in the files.
-    pub meta: LedgerMeta,
-    /// The same ledger in memory, ready for the records of [`super::archive::follow`].
-    pub replay: Replay,
-}
-
-/// Fetches a backup into the empty folder `dir`, which then holds a synced RocksDB, and verifies
-/// it. Blocks the thread for a time proportional to the ledger's size.
+/// Fetches a backup into the empty folder `dir`, and checks its files against the manifest and the
+/// digest. Blocks the thread for a time proportional to the ledger's size.
 ///
 /// # Errors
 /// [`Code::VerificationFailed`] if the backup is damaged; any other code says nothing about the
-/// backup. The caller must discard `dir` in both cases.
-pub async fn fetch_verified(
-    target: &Target,
-    backup: &Backup,
-    dir: &Path,
-    observer: &dyn Observer,
-) -> Result<Verified, Failure> {
+/// backup.
+pub async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn Observer) -> Result<OfflineLedger, Failure> {
     let manifest = &backup.manifest;
     let names = manifest.files.iter().map(|file| file.name.clone());
     OfflineLedger::check_files(manifest.data_format, names).map_err(|error| match error {
@@ -46,25 +34,49 @@ pub async fn fetch_verified(
         }
         _ => refused(backup, error),
     })?;
-    if fs::read_dir(dir).map_err(|error| local(dir, &error))?.next().is_some() {
-        return Err(Failure::new(Code::RefusedForSafety, format!("{} is not empty", dir.display()), "use an empty folder"));
-    }
     StoredFiles::list(target).await?.check(backup)?;
     observer.begin("fetching", Amount::Bytes(manifest.size_bytes()));
     for file in &manifest.files {
         fetch_file(target, backup, file, dir, observer).await?;
     }
-    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| local(dir, &error))?;
-    check_ledger(backup, dir, observer)
+    check_ledger(backup, dir)
 }
 
-/// Verifies a backup in a temporary folder inside `work_dir`, and removes the folder.
+/// Fetches a backup into a temporary folder inside `work_dir`, replays its history in memory, and
+/// checks the invariants. The result is ready for [`super::archive::follow`].
 ///
 /// # Errors
-/// As [`fetch_verified`].
-pub async fn verify(target: &Target, backup: &Backup, work_dir: &Path, observer: &dyn Observer) -> Result<Verified, Failure> {
+/// As [`fetch`].
+pub async fn verify(target: &Target, backup: &Backup, work_dir: &Path, observer: &dyn Observer) -> Result<Replay, Failure> {
     let dir = TempDir::with_prefix_in("stampede-verify-", work_dir).map_err(|error| local(work_dir, &error))?;
-    fetch_verified(target, backup, dir.path(), observer).await
+    let ledger = fetch(target, backup, dir.path(), observer).await?;
+    observer.begin("replaying", Amount::Entries(backup.manifest.state.log_index + 1));
+    let mut replay = Replay::default();
+    loop {
+        let next = replay.meta().applied.map_or(0, |applied| applied.index + 1);
+        let page = ledger.audit_page(next).map_err(|error| refused(backup, error))?;
+        if page.is_empty() {
+            break;
+        }
+        page.iter().try_for_each(|record| replay.feed(record).map(drop)).map_err(|error| refused(backup, error))?;
+        observer.advance(page.len() as u64);
+    }
+    // With equal digests the records are equal, so the invariants below hold for the files too.
+    check_replayed(backup, replay.meta())?;
+    replay.violations().first().map_or(Ok(()), |violation| Err(refused(backup, violation)))?;
+    Ok(replay)
+}
+
+/// Checks that the replay of a backup's audit trail reached the state in its files.
+///
+/// # Errors
+/// [`Code::VerificationFailed`].
+pub fn check_replayed(backup: &Backup, reached: &LedgerMeta) -> Result<(), Failure> {
+    let promised = &backup.manifest.state;
+    if State::of(reached, LedgerTime(promised.ledger_time_ms)) == *promised {
+        return Ok(());
+    }
+    Err(refused(backup, "its records differ from the replay of its audit trail"))
 }
 
 async fn fetch_file(
@@ -86,10 +98,10 @@ async fn fetch_file(
     if hasher.finalize().to_hex().as_str() != file.blake3 {
         return Err(refused(backup, format_args!("{} ({}) is altered: it differs from its hash", file.name, file.key())));
     }
-    copy.sync_all().map_err(|error| local(dir, &error))
+    Ok(())
 }
 
-fn check_ledger(backup: &Backup, dir: &Path, observer: &dyn Observer) -> Result<Verified, Failure> {
+fn check_ledger(backup: &Backup, dir: &Path) -> Result<OfflineLedger, Failure> {
     let manifest = &backup.manifest;
     let unreadable = |error| refused(backup, error);
     let ledger = OfflineLedger::open(dir).map_err(unreadable)?;
@@ -107,27 +119,14 @@ fn check_ledger(backup: &Backup, dir: &Path, observer: &dyn Observer) -> Result<
     if scanned != promised {
         return Err(refused(backup, format_args!("its records hash to {scanned}, but its digest is {promised}")));
     }
-
-    observer.begin("replaying", Amount::Entries(stored.log_index + 1));
-    let mut replay = Replay::default();
-    let replayed = ledger.visit_audit::<ReplayError>(|record| replay.feed(record).map(|_| observer.advance(1)));
-    replayed.map_err(|error| refused(backup, error))?;
-    // With equal digests the records are equal, so the invariants below hold for the files too.
-    let reached = replay.meta();
-    if (reached.digest, reached.applied, reached.audit_head) != (promised, summary.meta.applied, summary.meta.audit_head) {
-        return Err(refused(backup, "its records differ from the replay of its audit trail"));
-    }
-    match replay.violations().first() {
-        Some(violation) => Err(refused(backup, violation)),
-        None => Ok(Verified { meta: summary.meta, replay }),
-    }
+    Ok(ledger)
 }
 
-fn refused(backup: &Backup, cause: impl Display) -> Failure {
+pub(in crate::operations) fn refused(backup: &Backup, cause: impl Display) -> Failure {
     damaged(format!("backup {}: {cause}", backup.id))
 }
 
 fn local(dir: &Path, error: &std::io::Error) -> Failure {
     let message = format!("cannot fetch the backup into {}: {error}", dir.display());
-    Failure::new(Code::Failed, message, "choose a writable folder with room for the whole backup (--work-dir)")
+    Failure::new(Code::Failed, message, "make room there for the whole backup; `verify` and `prune` take --work-dir")
 }

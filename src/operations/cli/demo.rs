@@ -138,6 +138,7 @@ impl Demo {
             capacity: 1_000_000,
             face_value_idr: 10_000,
             payment_window_ms: 24 * 60 * 60 * 1_000,
+            floor: None,
         };
         self.admins().call(&call, async |to| Client::new(to.channel()).open_series(to.request(series.clone())).await).await?;
         print_line(&instructions(&self.folder, self.port_base));

@@ -179,9 +179,12 @@ enum Command {
     /// Export and verify the history of every command and its outcome
     #[command(subcommand)]
     Audit(audit::AuditCommand),
-    /// Create, list, verify and prune backups, in a folder or in S3
+    /// Create, list, verify, prune and restore backups, in a folder or in S3
     #[command(subcommand)]
     Backup(backup::BackupCommand),
+    /// Make a new cluster from the stopped survivors of a lost majority
+    #[command(subcommand)]
+    Recover(backup::recover::RecoverCommand),
     /// Check the consistency of a running cluster
     #[command(subcommand)]
     Check(check::CheckCommand),
@@ -248,6 +251,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),
         Command::Backup(command) => block_on(backup::run(&global, command)),
+        Command::Recover(command) => block_on(backup::recover::run(&global, command)),
         Command::Check(command) => block_on(check::run(&global, &command)),
         Command::Webhook(command) => block_on(webhook::run(&global, command)),
         Command::Settings(command) => block_on(settings::run(&global, command)),

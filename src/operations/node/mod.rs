@@ -358,7 +358,7 @@ impl LeadershipTransfer for RunningNode {
 }
 
 /// Returns the initial members for `init`.
-fn members(config: &Config) -> Vec<MemberNode> {
+pub(super) fn members(config: &Config) -> Vec<MemberNode> {
     let member = |member: &MemberAddresses| MemberNode {
         node_id: member.id,
         peer_address: member.peer.clone(),

@@ -75,7 +75,8 @@ impl PeerWatch {
     async fn round(&mut self, status: &NodeStatus) -> Findings {
         let me = status.node_id;
         let mut known = std::mem::take(&mut self.peers);
-        for member in status.members.iter().filter(|member| member.node_id != me) {
+        // A restored node has members before `init`, but they belong to no cluster until then.
+        for member in status.members.iter().filter(|member| status.initialized && member.node_id != me) {
             let key = (member.node_id, member.peer_address.clone());
             let peer = known.remove(&key).unwrap_or_else(|| Peer {
                 probe: self.links.probe(key.0, &key.1),

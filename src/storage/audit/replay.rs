@@ -4,10 +4,10 @@
 
 use std::convert::Infallible;
 
-use super::{AuditBody, AuditRecord, AuditedCommand, Chain};
+use super::{AuditRecord, AuditedCommand, Chain};
 use crate::domain::invariants::{self, Violation};
 use crate::domain::{FeatureLevel, MemoryLedger, Overlay, Place};
-use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StorageError, apply_entry};
+use crate::storage::{LedgerMeta, StorageError, apply_entry};
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum ReplayError {
@@ -66,7 +66,7 @@ impl Replay {
 
     /// Applies the record's entry and returns the audit record that results.
     fn apply(&mut self, meta: &mut LedgerMeta, record: &AuditRecord) -> Result<Vec<u8>, Infallible> {
-        let applied = apply_entry(&mut Overlay::new(&self.ledger), meta, &entry_of(record))?;
+        let applied = apply_entry(&mut Overlay::new(&self.ledger), meta, &record.entry())?;
         applied.edits.into_iter().for_each(|edit| self.ledger.absorb(edit.after));
         Ok(applied.audit.value)
     }
@@ -97,13 +97,4 @@ impl Replay {
 fn describe_outcome(audited: &AuditedCommand) -> String {
     let replayed = if audited.reply.replayed { ", replayed" } else { "" };
     format!("{:?} at {}{replayed}, {} expired", audited.reply.outcome, audited.reply.place, audited.expired.len())
-}
-
-fn entry_of(record: &AuditRecord) -> CommittedEntry {
-    let body = match &record.body {
-        AuditBody::Blank => EntryBody::Blank,
-        AuditBody::Membership(membership) => EntryBody::Membership(membership.clone()),
-        AuditBody::Commands { batch, .. } => EntryBody::Commands(batch.clone()),
-    };
-    CommittedEntry { position: record.position, body }
 }

@@ -18,6 +18,7 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             face_value_idr: terms.face_value().as_idr(),
             payment_window_ms: terms.payment_window_ms(),
             key_check: bytes::Bytes::copy_from_slice(&terms.key_check()),
+            floor: terms.floor(),
         }),
         Command::PlaceOrder { order, account, series, quantity } => Kind::PlaceOrder(proto::PlaceOrder {
             order_id: order_id_bytes(*order),
@@ -49,6 +50,13 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             void_window_ms: terms.void_window_ms(),
         }),
         Command::ExpireOrders { limit } => Kind::ExpireOrders(proto::ExpireOrders { limit: *limit }),
+        Command::RecordRestore { old_cluster, at_ms } => Kind::RecordRestore(proto::RecordRestore {
+            old_cluster_id: bytes::Bytes::copy_from_slice(old_cluster),
+            restored_at_ms: *at_ms,
+        }),
+        Command::SkipSerials { series, floor } => {
+            Kind::SkipSerials(proto::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
+        }
     };
     proto::Command { command: Some(kind) }
 }
@@ -98,10 +106,19 @@ pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageEr
             "ExpireOrders command",
             format_args!("limit must be 1 to {}, is {}", limits::EXPIRE_ORDERS_MAX, command.limit),
         )),
+        Kind::RecordRestore(command) => Ok(Command::RecordRestore {
+            old_cluster: fixed_bytes("RecordRestore command", "old_cluster_id", &command.old_cluster_id)?,
+            at_ms: command.restored_at_ms,
+        }),
+        Kind::SkipSerials(command) => Ok(Command::SkipSerials {
+            series: checked("SkipSerials command", "series_code", SeriesCode::new(&command.series_code))?,
+            floor: command.floor,
+        }),
     }
 }
 
 pub(super) fn series_terms(what: &str, terms: &proto::OpenSeries) -> Result<SeriesTerms, StorageError> {
+    let floor = terms.floor;
     let terms = SeriesTerms::new(
         checked(what, "series_code", SeriesCode::new(&terms.series_code))?,
         checked(what, "first_number", StampNumber::new(terms.first_number))?,
@@ -110,7 +127,7 @@ pub(super) fn series_terms(what: &str, terms: &proto::OpenSeries) -> Result<Seri
         terms.payment_window_ms,
         fixed_bytes(what, "key_check", &terms.key_check)?,
     );
-    terms.map_err(|term| corrupt(what, term))
+    terms.and_then(|terms| terms.with_floor(floor)).map_err(|term| corrupt(what, term))
 }
 
 pub(super) fn policy_terms(what: &str, terms: &proto::SetPolicy) -> Result<PolicyTerms, StorageError> {

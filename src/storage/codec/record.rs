@@ -3,12 +3,12 @@
 use prost::Message;
 
 use super::command::{paid_amount, series_terms};
-use super::reply::{payment_outcome, payment_outcome_to_proto};
+use super::reply::{gap_from_proto, gap_to_proto, payment_outcome, payment_outcome_to_proto};
 use super::{
     checked, corrupt, fixed_bytes, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
     serial_range,
 };
-use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Payment, Quantity, Series, SeriesCode};
+use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Payment, Quantity, SerialGap, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::order_record::State;
@@ -28,6 +28,7 @@ pub fn encode_series(series: &Series) -> Vec<u8> {
         reserved: series.reserved,
         voided: series.voided,
         opened: Some(place_to_proto(series.opened)),
+        gaps: series.gaps.iter().copied().map(gap_to_proto).collect(),
     };
     record.encode_to_vec()
 }
@@ -44,6 +45,7 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         face_value_idr: record.face_value_idr,
         payment_window_ms: record.payment_window_ms,
         key_check: record.key_check,
+        floor: None,
     };
     let terms = series_terms(what, &terms)?;
     // `Series::free` subtracts these from the capacity. No valid record makes it underflow.
@@ -53,7 +55,12 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
         return Err(corrupt(what, cause));
     }
     let opened = place(what, "opened", record.opened)?;
-    Ok(Series { issued, voided, reserved, ..Series::opened(&terms, opened) })
+    let gaps: Vec<SerialGap> = record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
+    let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
+    if skipped > (capacity - issued - voided).into() || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
+        return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
+    }
+    Ok(Series { issued, voided, reserved, gaps, ..Series::opened(&terms, opened) })
 }
 
 #[must_use]

@@ -2,7 +2,7 @@
 
 use super::{checked, corrupt, place, place_to_proto, required, serial_range};
 use crate::domain::{
-    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialRange, SeriesCode, StampNumber,
+    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange, SeriesCode, StampNumber,
 };
 use crate::proto::storage as proto;
 use crate::proto::storage::reply::Outcome as Kind;
@@ -34,6 +34,8 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::RefundSettled => Kind::RefundSettled(proto::RefundSettled {}),
         Outcome::PolicySet => Kind::PolicySet(proto::PolicySet {}),
         Outcome::OrdersExpired { count } => Kind::OrdersExpired(proto::OrdersExpired { count: *count }),
+        Outcome::RestoreRecorded => Kind::RestoreRecorded(proto::RestoreRecorded {}),
+        Outcome::SerialsSkipped(gap) => Kind::SerialsSkipped(gap_to_proto(*gap)),
         Outcome::Refused(refusal) => Kind::Refused(proto::Refused {
             reason: refusal.reason().to_owned(),
             field: refusal.field().unwrap_or_default().to_owned(),
@@ -64,9 +66,24 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::RefundSettled(_) => Outcome::RefundSettled,
         Kind::PolicySet(_) => Outcome::PolicySet,
         Kind::OrdersExpired(expired) => Outcome::OrdersExpired { count: expired.count },
+        Kind::RestoreRecorded(_) => Outcome::RestoreRecorded,
+        Kind::SerialsSkipped(gap) => Outcome::SerialsSkipped(gap_from_proto(WHAT, *gap)?),
         Kind::Refused(refused) => Outcome::Refused(refusal(refused)?),
     };
     Ok(Reply { place, replayed: reply.replayed, outcome })
+}
+
+pub(super) const fn gap_to_proto(gap: SerialGap) -> proto::SerialGap {
+    proto::SerialGap { first_number: gap.first, end_number: gap.end }
+}
+
+pub(super) fn gap_from_proto(what: &str, gap: proto::SerialGap) -> Result<SerialGap, StorageError> {
+    let proto::SerialGap { first_number: first, end_number: end } = gap;
+    if first <= end {
+        Ok(SerialGap { first, end })
+    } else {
+        Err(corrupt(what, format_args!("has a gap from {first} to {end}")))
+    }
 }
 
 pub(super) fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::PaymentOutcome, Option<&SerialRange>) {
@@ -110,7 +127,7 @@ pub(super) fn payment_outcome(
 }
 
 /// Fields that a `*_REUSED` refusal can name.
-const FIELDS: [&str; 13] = [
+const FIELDS: [&str; 14] = [
     "first_number",
     "capacity",
     "face_value_idr",
@@ -124,6 +141,7 @@ const FIELDS: [&str; 13] = [
     "reference",
     "void_refund_percent",
     "void_window_ms",
+    "floor",
 ];
 
 fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
@@ -156,7 +174,8 @@ mod tests {
             Some(Refusal::PaymentIdReused { .. }) => Refusal::RefundReused { field: FIELDS[10] },
             Some(Refusal::RefundReused { .. }) => Refusal::PolicyVersionReused { field: FIELDS[12] },
             Some(Refusal::PolicyVersionReused { .. }) => Refusal::OtherSerialKey,
-            Some(Refusal::OtherSerialKey) => Refusal::SeriesUnknown,
+            Some(Refusal::OtherSerialKey) => Refusal::FloorRequired,
+            Some(Refusal::FloorRequired) => Refusal::SeriesUnknown,
             Some(Refusal::SeriesUnknown) => Refusal::StockExhausted,
             Some(Refusal::StockExhausted) => Refusal::OrderUnknown,
             Some(Refusal::OrderUnknown) => Refusal::RefundUnknown,
@@ -205,7 +224,9 @@ mod tests {
             Some(Outcome::DocumentStamped { .. }) => Outcome::RefundSettled,
             Some(Outcome::RefundSettled) => Outcome::PolicySet,
             Some(Outcome::PolicySet) => Outcome::OrdersExpired { count: 5 },
-            Some(Outcome::OrdersExpired { .. }) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
+            Some(Outcome::OrdersExpired { .. }) => Outcome::RestoreRecorded,
+            Some(Outcome::RestoreRecorded) => Outcome::SerialsSkipped(SerialGap { first: 7, end: 90 }),
+            Some(Outcome::SerialsSkipped(_)) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
             Some(Outcome::PaymentRecorded(outcome)) => match payment_outcome_after(Some(outcome)) {
                 Some(next) => Outcome::PaymentRecorded(next),
                 None => Outcome::Refused(refusal_after(None)?),

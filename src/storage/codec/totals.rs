@@ -35,6 +35,7 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
         refunded_idr: totals.refunded.as_idr(),
         policy_version: totals.policy_version,
         ledger_time_ms: totals.ledger_time.0,
+        restored_at_index: totals.restored_at_index,
     };
     record.encode_to_vec()
 }
@@ -82,5 +83,6 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         refunded: Rupiah::from_idr(record.refunded_idr),
         policy_version: record.policy_version,
         ledger_time: LedgerTime(record.ledger_time_ms),
+        restored_at_index: record.restored_at_index,
     })
 }

@@ -16,30 +16,35 @@ impl RocksView {
     /// # Errors
     /// A record is unreadable or missing.
     pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
-        let mut options = range_options(keys::audit(from), Table::Audit.end());
-        // A one-off sequential read must not evict the blocks that point look-ups need.
-        options.fill_cache(false);
-        let mut cursor = self.state().cursor(options);
-        cursor.seek_to_first();
-        let (mut page, mut bytes) = (Vec::new(), 0);
-        let mut indexes = from..;
-        while bytes < limits::AUDIT_PAGE_BYTES
-            && let Some((key, value)) = cursor.item()
-            && let Some(index) = indexes.next()
-        {
-            if key != keys::audit(index) {
-                return Err(missing(index));
-            }
-            bytes += value.len();
-            page.push(value.to_vec());
-            cursor.next();
-        }
-        cursor.status().map_err(rocks("read the audit record"))?;
+        let page = audit_page(self.state(), from)?;
         if page.is_empty() && self.index().is_some_and(|applied| from <= applied) {
             return Err(missing(from));
         }
         Ok(page)
     }
+}
+
+pub(super) fn audit_page(source: &impl ReadSource, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
+    let mut options = range_options(keys::audit(from), Table::Audit.end());
+    // A one-off sequential read must not evict the blocks that point look-ups need.
+    options.fill_cache(false);
+    let mut cursor = source.cursor(options);
+    cursor.seek_to_first();
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    let mut indexes = from..;
+    while bytes < limits::AUDIT_PAGE_BYTES
+        && let Some((key, value)) = cursor.item()
+        && let Some(index) = indexes.next()
+    {
+        if key != keys::audit(index) {
+            return Err(missing(index));
+        }
+        bytes += value.len();
+        page.push(value.to_vec());
+        cursor.next();
+    }
+    cursor.status().map_err(rocks("read the audit record"))?;
+    Ok(page)
 }
 
 fn missing(index: u64) -> StorageError {

@@ -12,6 +12,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use crate::consensus::{Consistency, RetryReason};
+use crate::domain::{LedgerView as _, Totals};
 use crate::limits;
 use crate::proto::admin;
 use crate::storage::audit::{AuditHash, AuditRecord};
@@ -28,13 +29,23 @@ use crate::transport::wire;
 /// # Errors
 /// `POSITION_AHEAD` if `from` is past that index, and the errors of any linearizable read.
 pub(crate) async fn end_index(handler: &Handler<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
-    let end = |view: &RocksView| Ok(view.index().map_or(0, |applied| applied + 1));
-    let (_, end) = handler.read(Consistency::Linearizable, within, end).await?;
+    let end = |view: &RocksView| Ok((view.index().map_or(0, |applied| applied + 1), view.totals()?));
+    let (_, (end, totals)) = handler.read(Consistency::Linearizable, within, end).await?;
     if from <= end {
         return Ok(end);
     }
     let message = format!("from_index is {from}, but the next log index is {end}");
-    Err(Failure::new(Reason::PositionAhead, message).with("next_index", end))
+    Err(name_restore(Failure::new(Reason::PositionAhead, message), &totals).with("next_index", end))
+}
+
+/// Adds the likely cause to the refusal of a position, if the ledger was restored.
+fn name_restore(failure: Failure, totals: &Totals) -> Failure {
+    if !totals.is_restored() {
+        return failure;
+    }
+    let at = totals.restored_at_index;
+    let message = format!("{}: the cluster was restored, and the old history from log index {at} on is lost", failure.message);
+    Failure::new(failure.reason, message).with("restored_at_index", at)
 }
 
 /// Checks that `after` names the record before `from`, so that the client resumes the same history.
@@ -44,12 +55,12 @@ pub(crate) async fn end_index(handler: &Handler<ClusterNode>, from: u64, within:
 pub(crate) async fn check_same_history(handler: &Handler<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
     let Some(before) = from.checked_sub(1).filter(|_| !after.is_empty()) else { return Ok(()) };
     let view = handler.node().ledger().view();
-    let page = read_page(handler, move || view.audit_page(before)).await?;
+    let (page, totals) = read_page(handler, move || Ok((view.audit_page(before)?, view.totals()?))).await?;
     if page.first().is_some_and(|record| AuditHash::of(record).as_bytes() == after) {
         return Ok(());
     }
     let message = format!("the ledger's history before log index {from} differs from the one that the client resumes");
-    Err(Failure::new(Reason::PositionGone, message).with("from_index", from))
+    Err(name_restore(Failure::new(Reason::PositionGone, message), &totals).with("from_index", from))
 }
 
 /// Streams the records in `from..end`.

@@ -61,10 +61,14 @@ fn command_events(audited: &AuditedCommand) -> Vec<Event> {
                 number: number.get(),
             })
         }
+        (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
+            Event::SerialsSkipped(admin::SerialsSkipped { series_code: series.to_string(), gap: Some(wire::serial_gap(*gap)) })
+        }
         (command, _) => match wire::logged_command(command) {
             admin::logged_command::Command::OpenSeries(terms) => Event::SeriesOpened(terms),
             admin::logged_command::Command::SettleRefund(refund) => Event::RefundSettled(refund),
             admin::logged_command::Command::SetPolicy(terms) => Event::PolicySet(terms),
+            admin::logged_command::Command::RecordRestore(restore) => Event::HistoryRestored(restore),
             // The ledger never produces this outcome. A replay of the audit record would report it.
             _ => return Vec::new(),
         },

@@ -104,9 +104,10 @@ impl Admin {
         if self.node().status().initialized {
             return Err(Failure::new(Reason::AlreadyInitialized, "the cluster is already initialised"));
         }
-        let cluster = peers::choose_cluster(&self.identity, &self.members, cluster_name).await?;
-        peers::join_members(&self.identity, &self.members, &cluster, |error| self.handler.stop_for(error)).await?;
-        self.node().initialize(self.members.clone()).await?;
+        let members = self.node().restored_members().unwrap_or_else(|| self.members.clone());
+        let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
+        peers::join_members(&self.identity, &members, &cluster, |error| self.handler.stop_for(error)).await?;
+        self.node().initialize(members).await?;
         Ok(cluster.id)
     }
 

@@ -241,9 +241,12 @@ impl<N: LedgerNode> Handler<N> {
                 }))
             }
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
-            Outcome::SeriesOpened | Outcome::OrdersExpired { .. } | Outcome::RefundSettled | Outcome::PolicySet => {
-                Err(unexpected_reply())
-            }
+            Outcome::SeriesOpened
+            | Outcome::OrdersExpired { .. }
+            | Outcome::RestoreRecorded
+            | Outcome::SerialsSkipped(_)
+            | Outcome::RefundSettled
+            | Outcome::PolicySet => Err(unexpected_reply()),
         }
     }
 

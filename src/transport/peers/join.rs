@@ -53,6 +53,13 @@ async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u6
     let response = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_TIMEOUT).await;
     let response = response.map_err(|error| Failure::new(Reason::MembersInvalid, failure_message(member, error)))?;
     let cluster = Cluster { id: response.cluster_id, name: response.cluster_name };
+    if response.restored {
+        let message = format!(
+            "member {node_id} at {peer_address} holds a restored ledger: run init on that node, with all other members on empty \
+             data directories"
+        );
+        return Err(Failure::new(Reason::MembersInvalid, message));
+    }
     if response.made {
         let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
         return Err(Failure::new(Reason::AlreadyInitialized, message));

@@ -9,7 +9,7 @@ pub mod validate;
 
 use crate::domain::{
     Command, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason, Rupiah,
-    SerialRange, Series, Stamping, Totals,
+    SerialGap, SerialRange, Series, Stamping, Totals,
 };
 use crate::proto::{admin, v1};
 
@@ -188,7 +188,13 @@ pub fn series(series: &Series) -> admin::Series {
         reserved: series.reserved,
         opened: Some(position(series.opened)),
         voided: series.voided,
+        gaps: series.gaps.iter().copied().map(serial_gap).collect(),
     }
+}
+
+#[must_use]
+pub const fn serial_gap(gap: SerialGap) -> admin::SerialGap {
+    admin::SerialGap { first_number: gap.first, end_number: gap.end }
 }
 
 #[must_use]
@@ -213,6 +219,7 @@ pub fn totals(totals: &Totals) -> admin::Totals {
         held_idr: idr(totals.held),
         refunded_idr: idr(totals.refunded),
         policy_version: totals.policy_version,
+        restored_at_index: totals.restored_at_index,
     }
 }
 
@@ -227,6 +234,7 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             capacity: terms.capacity(),
             face_value_idr: idr(terms.face_value()),
             payment_window_ms: ms(terms.payment_window_ms()),
+            floor: terms.floor(),
         }),
         Command::PlaceOrder { order, account, series, quantity } => Logged::PlaceOrder(v1::PlaceOrderRequest {
             order_id: order.to_string(),
@@ -258,5 +266,12 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             void_window_ms: ms(terms.void_window_ms()),
         }),
         Command::ExpireOrders { limit } => Logged::ExpireOrders(admin::ExpireOrders { limit: *limit }),
+        Command::RecordRestore { old_cluster, at_ms } => Logged::RecordRestore(admin::RecordRestore {
+            old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
+            restored_at_ms: ms(*at_ms),
+        }),
+        Command::SkipSerials { series, floor } => {
+            Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
+        }
     }
 }

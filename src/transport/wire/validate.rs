@@ -178,6 +178,7 @@ pub fn open_series(request: &admin::OpenSeriesRequest, key_check: KeyCheck) -> R
     let first_number = StampNumber::new(request.first_number).field("first_number")?;
     let (capacity, face_value_idr, window_ms) = (request.capacity, request.face_value_idr, request.payment_window_ms);
     let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
+    let terms = terms.and_then(|terms| terms.with_floor(request.floor));
     terms.map(Command::OpenSeries).map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
 }
 

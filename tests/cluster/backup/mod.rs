@@ -1,8 +1,11 @@
-//! Backups of real nodes: `backup create|list|verify|prune`, and the schedule.
+//! Backups of real nodes: taking, verifying, pruning and restoring them, and `recover`.
 
 mod create;
 mod damage;
 mod prune;
+mod recover;
+mod restore;
+mod restored;
 mod s3;
 mod schedule;
 

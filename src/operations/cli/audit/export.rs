@@ -15,15 +15,18 @@ use super::super::output;
 use super::line::{parse_record, render_line};
 use super::progress::Progress;
 use crate::limits;
+use crate::operations::restore::source_failure;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
 use crate::storage::LogPosition;
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::decode_audit_record;
+use crate::storage::offline::StoppedNode;
 
 const PRESERVE_EVIDENCE: &str = "preserve the file and every node's data, and investigate who changed what";
 
-pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), Failure> {
+pub(super) async fn run(global: &Global, path: &Path, from: u64, data_dir: Option<&Path>) -> Result<(), Failure> {
+    let source = Source::open(data_dir).await?;
     let io =
         |error: std::io::Error| Failure::new(Code::Failed, format!("{}: {error}", path.display()), "specify a writable file");
     let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path).map_err(io)?;
@@ -43,25 +46,26 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
     };
     let (mut lines, mut written) = (BufWriter::new(file), 0_u64);
     let mut is_known = false;
-    let ended = stream_records(global, first, |record| {
-        if let Some(last) = last.filter(|_| !std::mem::replace(&mut is_known, true)) {
-            return if AuditHash::of(record) == last {
-                Ok(())
-            } else {
-                Err(history_mismatch(&"the file's last record differs from the node's"))
-            };
-        }
-        chain.follow(record).map_err(|error| history_mismatch(&error))?;
-        let line = render_line(record).map_err(|error| history_mismatch(&error))?;
-        if written == 0 {
-            // This is the first change to the file: drop a truncated last line.
-            lines.get_mut().set_len(end).and_then(|()| lines.get_mut().seek(SeekFrom::Start(end))).map_err(io)?;
-        }
-        writeln!(lines, "{line}").map_err(io)?;
-        written += 1;
-        Ok(())
-    })
-    .await;
+    let ended = source
+        .read(global, first, |record| {
+            if let Some(last) = last.filter(|_| !std::mem::replace(&mut is_known, true)) {
+                return if AuditHash::of(record) == last {
+                    Ok(())
+                } else {
+                    Err(history_mismatch(&"the file's last record differs from the node's"))
+                };
+            }
+            chain.follow(record).map_err(|error| history_mismatch(&error))?;
+            let line = render_line(record).map_err(|error| history_mismatch(&error))?;
+            if written == 0 {
+                // This is the first change to the file: drop a truncated last line.
+                lines.get_mut().set_len(end).and_then(|()| lines.get_mut().seek(SeekFrom::Start(end))).map_err(io)?;
+            }
+            writeln!(lines, "{line}").map_err(io)?;
+            written += 1;
+            Ok(())
+        })
+        .await;
     // Keep what was received before any error, so that the next run resumes after it.
     let file = lines.into_inner().map_err(|error| io(error.into_error()))?;
     file.sync_all().map_err(io)?;
@@ -78,6 +82,47 @@ pub(super) async fn run(global: &Global, path: &Path, from: u64) -> Result<(), F
         ],
     );
     Ok(())
+}
+
+enum Source {
+    Cluster,
+    Stopped(Box<StoppedNode>),
+}
+
+impl Source {
+    async fn open(data_dir: Option<&Path>) -> Result<Self, Failure> {
+        let Some(dir) = data_dir else { return Ok(Self::Cluster) };
+        let node = StoppedNode::open(dir).await.map_err(|error| source_failure(&error))?;
+        if let Some(error) = &node.log_error {
+            eprintln!("warning: only the applied entries are exported, because {error}");
+        }
+        Ok(Self::Stopped(Box::new(node)))
+    }
+
+    /// Passes every committed record from `first` on to `take`, in order.
+    async fn read(
+        &self,
+        global: &Global,
+        first: u64,
+        mut take: impl FnMut(&[u8]) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let Self::Stopped(node) = self else { return stream_records(global, first, take).await };
+        let (mut next, end) = (first, node.committed.position().index + 1);
+        if first > end {
+            let message = format!("the node's history ends at log index {}, before {first}", end - 1);
+            return Err(Failure::new(Code::NotFound, message, "use the directory of a node that knows more, or a new file"));
+        }
+        let progress = Progress::of_entries("exporting", end - first);
+        while next < end {
+            for (index, record) in (next..end).zip(node.audit_page(next).map_err(|error| source_failure(&error))?) {
+                take(&record)?;
+                next = index + 1;
+                progress.advance(1);
+            }
+        }
+        progress.finish();
+        Ok(())
+    }
 }
 
 fn history_mismatch(error: &dyn std::fmt::Display) -> Failure {

@@ -97,7 +97,7 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
 }
 
 fn command_fields(command: &Command) -> Map<String, Value> {
-    object(match command {
+    let mut fields = object(match command {
         Command::OpenSeries(terms) => json!({
             "command": "OPEN_SERIES",
             "series": terms.code().as_str(),
@@ -140,7 +140,17 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "void_window_ms": terms.void_window_ms(),
         }),
         Command::ExpireOrders { limit } => json!({"command": "EXPIRE_ORDERS", "limit": limit}),
-    })
+        Command::RecordRestore { old_cluster, at_ms } => json!({
+            "command": "RECORD_RESTORE",
+            "old_cluster_id": uuid::Uuid::from_bytes(*old_cluster).to_string(),
+            "restored_at_ms": at_ms,
+        }),
+        Command::SkipSerials { series, floor } => json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor}),
+    });
+    if let Command::OpenSeries(terms) = command {
+        fields.extend(terms.floor().map(|floor| ("floor".to_owned(), json!(floor))));
+    }
+    fields
 }
 
 fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
@@ -164,6 +174,8 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
         Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
         Outcome::PolicySet => ("POLICY_SET", json!({})),
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
+        Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),
+        Outcome::SerialsSkipped(gap) => ("SERIALS_SKIPPED", json!({"first_number": gap.first, "end_number": gap.end})),
         Outcome::Refused(refusal) => {
             let field = refusal.field().map_or(json!({}), |field| json!({"differing_field": field}));
             (refusal.reason(), field)

@@ -31,6 +31,10 @@ pub(super) enum AuditCommand {
         /// that does not start at 0
         #[arg(long, value_name = "LOG_INDEX", default_value_t = 0)]
         from: u64,
+        /// Read the data directory of a stopped node instead of asking the cluster; the export ends at
+        /// the last entry that the node knows to be committed
+        #[arg(long, value_name = "DIR")]
+        data_dir: Option<PathBuf>,
     },
     /// Print the hash of the newest entry, which covers the whole history; store it elsewhere daily
     ///
@@ -59,7 +63,7 @@ pub(super) enum AuditCommand {
 
 pub(super) async fn run(global: &Global, command: AuditCommand) -> Result<(), Failure> {
     match command {
-        AuditCommand::Export { file, from } => export::run(global, &file, from).await,
+        AuditCommand::Export { file, from, data_dir } => export::run(global, &file, from, data_dir.as_deref()).await,
         AuditCommand::Head => head(global).await,
         AuditCommand::Verify { file, known_head, chain_only } => verify::run(global, &file, known_head, chain_only),
     }

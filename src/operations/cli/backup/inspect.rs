@@ -82,9 +82,9 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     check_expectations(&backup, args)?;
     let steps = Steps::default();
-    let mut replay = verify::verify(&target, &backup, &args.work.path(), &steps).await?.replay;
+    let mut replay = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
     if !args.no_archive {
-        archive::follow(&target, &backup, &mut replay, &steps, |_| Ok(())).await?;
+        archive::follow(&target, &backup, &mut replay, &steps).await?;
     }
     drop(steps);
     let mut record = describe(&backup);
@@ -97,15 +97,16 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     Ok(())
 }
 
+pub(super) fn check_cluster(Backup { id, manifest }: &Backup, wanted: Option<&str>) -> Result<(), Failure> {
+    let Some(wanted) = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&manifest.cluster_id)) else { return Ok(()) };
+    let message =
+        format!("backup {id} is foreign: it is of cluster {} ({}), not {wanted}", manifest.cluster_name, manifest.cluster_id);
+    Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"))
+}
+
 fn check_expectations(backup: &Backup, args: &VerifyArgs) -> Result<(), Failure> {
     let Backup { id, manifest } = backup;
-    if let Some(wanted) = args.cluster_id.as_ref().filter(|wanted| **wanted != manifest.cluster_id) {
-        let message = format!(
-            "backup {id} is foreign: it is of cluster {} ({}), not {wanted}",
-            manifest.cluster_name, manifest.cluster_id
-        );
-        return Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"));
-    }
+    check_cluster(backup, args.cluster_id.as_deref())?;
     let Some(path) = &args.key_file else { return Ok(()) };
     let file = serial_key::read(path).map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
     if hex::encode(file.key.key_check()) == manifest.key_check {

@@ -1,7 +1,10 @@
-//! `backup create|list|verify|prune`: backups in a folder or in S3.
+//! `backup create|list|verify|prune|restore`, and `recover`, which restores from data directories.
 
 mod create;
 mod inspect;
+mod loss;
+pub(super) mod recover;
+mod restore;
 
 use std::cell::RefCell;
 use std::path::PathBuf;
@@ -38,6 +41,12 @@ pub(super) enum BackupCommand {
     /// Before it removes a backup, it verifies the newest ones until one passes, and keeps that one
     /// too. The files of a backup in progress are kept.
     Prune(PruneArgs),
+    /// Make the first data directory of a new cluster from a backup and the archived records
+    ///
+    /// Run it for one node, with that node's configuration. Then start all members, and run `stampede
+    /// init` on that node. Writes after the restore point are lost, so every series is sealed unless
+    /// it has a --floor. If the command is interrupted, run it again.
+    Restore(restore::RestoreArgs),
 }
 
 #[derive(Debug, Args)]
@@ -83,6 +92,7 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
         BackupCommand::List(args) => inspect::list(global, &args).await,
         BackupCommand::Verify(args) => inspect::verify(global, &args).await,
         BackupCommand::Prune(args) => prune(global, &args).await,
+        BackupCommand::Restore(args) => restore::run(global, &args).await,
     }
 }
 

@@ -137,7 +137,8 @@ fn describe(event: &Event) -> (&'static str, Value) {
         Event::SeriesOpened(series) => (
             "series_opened",
             json!({"series": series.series_code, "first_number": series.first_number, "capacity": series.capacity,
-                "face_value_idr": series.face_value_idr, "payment_window_ms": series.payment_window_ms}),
+                "face_value_idr": series.face_value_idr, "payment_window_ms": series.payment_window_ms,
+                "floor": series.floor}),
         ),
         Event::OrderPlaced(order) => (
             "order_placed",
@@ -173,6 +174,16 @@ fn describe(event: &Event) -> (&'static str, Value) {
             json!({"version": policy.version, "void_refund_percent": policy.void_refund_percent,
                 "void_window_ms": policy.void_window_ms}),
         ),
+        Event::HistoryRestored(restore) => {
+            ("history_restored", json!({"old_cluster_id": restore.old_cluster_id, "restored_at_ms": restore.restored_at_ms}))
+        }
+        Event::SerialsSkipped(skipped) => {
+            let gap = skipped.gap.unwrap_or_default();
+            (
+                "serials_skipped",
+                json!({"series": skipped.series_code, "first_number": gap.first_number, "end_number": gap.end_number}),
+            )
+        }
     }
 }
 

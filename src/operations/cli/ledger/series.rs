@@ -6,19 +6,21 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::order::describe_receipt;
+use crate::domain::FeatureLevel;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
-use crate::operations::cli::exit::Failure;
+use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output;
 use crate::operations::config::input;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{ListSeriesRequest, OpenSeriesRequest};
+use crate::proto::admin::member_service_client::MemberServiceClient;
+use crate::proto::admin::{GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {
     /// Open a series of serial numbers to sell stamps from; repeating the command changes nothing
     Open(OpenArgs),
-    /// List all series with their issued, voided, reserved and free stamps
+    /// List all series with their issued, voided, skipped, reserved and free stamps
     List,
 }
 
@@ -38,6 +40,10 @@ pub(crate) struct OpenArgs {
     /// Time that an order has to be paid before it expires
     #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = input::duration)]
     payment_window: Duration,
+    /// First number to issue. A restored cluster requires it: give a number above all that the lost
+    /// history issued under this code, or the first number if the code is new
+    #[arg(long, value_name = "NUMBER")]
+    floor: Option<u64>,
 }
 
 pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
@@ -49,12 +55,13 @@ pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), F
 
 async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     let again = format!(
-        "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window {}",
+        "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window {}{}",
         args.code,
         args.capacity,
         args.first_number,
         args.face_value,
-        humantime::format_duration(args.payment_window).to_string().replace(' ', "")
+        humantime::format_duration(args.payment_window).to_string().replace(' ', ""),
+        args.floor.map(|floor| format!(" --floor {floor}")).unwrap_or_default()
     );
     let call = Call::write("opening the series", "stampede series list", again);
     let message = OpenSeriesRequest {
@@ -63,7 +70,12 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         capacity: args.capacity,
         face_value_idr: args.face_value,
         payment_window_ms: i64::try_from(args.payment_window.as_millis()).unwrap_or(i64::MAX),
+        floor: args.floor,
     };
+    if args.floor.is_some() {
+        // An older node would ignore the floor, and issue the numbers below it.
+        require_floors(global).await?;
+    }
     let opened = global
         .admins()
         .call(&call, async |to| Client::new(to.channel()).open_series(to.request(message.clone())).await)
@@ -74,6 +86,16 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     Ok(())
 }
 
+async fn require_floors(global: &Global) -> Result<(), Failure> {
+    let call = Call::read("reading the feature level");
+    let admins = global.admins();
+    let request = GetUpgradeStatusRequest {};
+    let status =
+        admins.call(&call, async |to| MemberServiceClient::new(to.channel()).get_upgrade_status(to.request(request)).await);
+    let level = FeatureLevel(status.await?.level);
+    level.require(FeatureLevel::ONE).map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
+}
+
 async fn list(global: &Global) -> Result<(), Failure> {
     let call = Call::read("listing the series");
     let listed = global
@@ -81,7 +103,8 @@ async fn list(global: &Global) -> Result<(), Failure> {
         .call(&call, async |to| Client::new(to.channel()).list_series(to.request(ListSeriesRequest {})).await)
         .await?;
     let rows = listed.series.into_iter().map(|series| {
-        let taken = [series.issued, series.voided, series.reserved].into_iter().fold(0, u64::saturating_add);
+        let skipped: u64 = series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
+        let taken = [series.issued, series.voided, skipped, series.reserved].into_iter().fold(0, u64::saturating_add);
         let free = series.capacity.saturating_sub(taken);
         vec![
             ("series", json!(series.series_code)),
@@ -93,10 +116,21 @@ async fn list(global: &Global) -> Result<(), Failure> {
             ("free", json!(free)),
             ("face_value_idr", json!(series.face_value_idr)),
             ("payment_window_ms", json!(series.payment_window_ms)),
+            ("skipped", json!(skipped)),
         ]
     });
-    let columns =
-        ["series", "first_number", "capacity", "issued", "voided", "reserved", "free", "face_value_idr", "payment_window_ms"];
+    let columns = [
+        "series",
+        "first_number",
+        "capacity",
+        "issued",
+        "voided",
+        "reserved",
+        "free",
+        "face_value_idr",
+        "payment_window_ms",
+        "skipped",
+    ];
     output::print_records(global.output, &columns, rows.collect());
     Ok(())
 }

@@ -36,8 +36,9 @@ pub(crate) enum StampCommand {
     },
     /// Verify that a code is genuine and valid and, given a document, that the stamp is on it
     ///
-    /// Distinguishes forged, unknown, issued, stamped and voided codes. Exits with 12 unless the
-    /// stamp is issued or stamped or, given a document, unless it is on that document.
+    /// Distinguishes forged, unknown, issued, stamped and voided codes, and those in the gap of a
+    /// restore. Exits with 12 unless the stamp is issued or stamped or, given a document, unless it
+    /// is on that document.
     Verify {
         /// Printed code of the stamp: 22 characters
         code: String,
@@ -125,11 +126,12 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
     let status = answer.status();
     let missing = match status {
         SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided => None,
-        SerialStatus::Unknown => Some("the code is genuine, but its stamp is not issued"),
-        SerialStatus::Forged | SerialStatus::Unspecified => Some(NEVER_ISSUED),
+        SerialStatus::Unknown => Some(("the code is genuine, but its stamp is not issued", CHECK_THE_CODE)),
+        SerialStatus::Gap => Some(IN_GAP),
+        SerialStatus::Forged | SerialStatus::Unspecified => Some((NEVER_ISSUED, CHECK_THE_CODE)),
     };
-    if let Some(message) = missing {
-        return Err(Failure::new(Code::NotFound, message, CHECK_THE_CODE));
+    if let Some((message, next)) = missing {
+        return Err(Failure::new(Code::NotFound, message, next));
     }
     let mut record = vec![("code", json!(code)), ("series", json!(answer.series_code)), ("number", json!(answer.number))];
     record.extend(describe(answer));
@@ -138,6 +140,10 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
 }
 
 const NEVER_ISSUED: &str = "this system never issued the code";
+const IN_GAP: (&str, &str) = (
+    "the code is genuine, but its record was lost when the cluster was restored",
+    "compare the buyer's receipt with the gateway's statement; this number is never issued again",
+);
 const CHECK_THE_CODE: &str = "check the code character by character";
 
 async fn look_up(global: &Global, code: &str, document: Option<Sha256Digest>) -> Result<VerifySerialResponse, Failure> {
@@ -181,6 +187,7 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
             ("the stamp is void, and not valid on any document", "its order was voided: see `stampede order get`")
         }
         (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE),
+        (SerialStatus::Gap, _) => IN_GAP,
         _ => (NEVER_ISSUED, CHECK_THE_CODE),
     };
     Err(Failure::new(Code::VerificationFailed, message, next))

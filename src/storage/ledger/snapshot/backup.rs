@@ -12,9 +12,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rocksdb::DB;
 
-use super::super::view::{self, ReadSource as _, range_options};
+use super::super::view::{self, ReadSource as _};
 use super::super::worker::Job;
-use super::super::{RocksLedger, generation, scan};
+use super::super::{RocksLedger, generation, history, scan};
 use super::{hash_file, validate_manifest};
 use crate::domain::{KeyCheck, LedgerTime};
 use crate::limits;
@@ -22,7 +22,7 @@ use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, decode_meta};
 use crate::storage::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
 use crate::storage::format::format_of;
-use crate::storage::keys::{self, Table};
+use crate::storage::keys;
 use crate::storage::{LedgerMeta, StateDigest, StorageError};
 
 /// The facts about one state of the ledger that a backup records.
@@ -159,17 +159,11 @@ impl OfflineLedger {
         scan::digest_of_database(&self.0)
     }
 
-    /// Calls `visit` on every audit record as it is stored, from index 0.
+    /// Returns consecutive audit records from log index `from`, or none beyond the last.
     ///
     /// # Errors
-    /// A record could not be read, or `visit` failed.
-    pub fn visit_audit<E: From<StorageError>>(&self, mut visit: impl FnMut(&[u8]) -> Result<(), E>) -> Result<(), E> {
-        let mut cursor = self.0.cursor(range_options(Table::Audit.start(), Table::Audit.end()));
-        cursor.seek_to_first();
-        while let Some(record) = cursor.value() {
-            visit(record)?;
-            cursor.next();
-        }
-        Ok(cursor.status().map_err(rocks("read the audit record"))?)
+    /// A record is unreadable or missing.
+    pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
+        history::audit_page(&self.0, from)
     }
 }

@@ -1,0 +1,60 @@
+//! First start on a restored ledger.
+//!
+//! A restore writes one node's data directory, with the new cluster's members and a vote for no
+//! node. The other members start empty. That node holds no election until `init` has bound them all
+//! to the cluster, because an empty node cannot safely be bound once there is a leader. It then wins
+//! its first election, and sends them its snapshot.
+
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, Config};
+
+use super::Node;
+use crate::consensus::api::InitError;
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::types::{TypeConfig, Vote, wire};
+use crate::limits;
+use crate::proto::storage::MemberNode;
+use crate::storage::offline::is_restore_vote;
+use crate::storage::{self, LedgerStore, LogStore};
+
+/// Turns elections off if the stored vote is still the one that a restore wrote.
+pub(super) fn hold_elections(config: Config, stored: Option<storage::Vote>) -> Config {
+    Config { enable_elect: config.enable_elect && !stored.is_some_and(is_restore_vote), ..config }
+}
+
+pub(super) fn awaits_init(vote: &Vote) -> bool {
+    is_restore_vote(wire::vote_to_wire(vote))
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// The members that the restore recorded, if this node holds a restored ledger and still waits
+    /// for [`Self::initialize`].
+    #[must_use]
+    pub fn restored_members(&self) -> Option<Vec<MemberNode>> {
+        if !awaits_init(&self.inner.raft.metrics().borrow_watched().vote) {
+            return None;
+        }
+        Some(self.inner.ledger.meta().membership?.membership?.nodes)
+    }
+
+    /// Starts the first election, and returns once this node has voted for itself.
+    pub(super) async fn start_restored_cluster(&self) -> Result<(), InitError> {
+        self.inner.raft.runtime_config().elect(true);
+        self.inner.raft.trigger().elect(false).await.map_err(|fatal| InitError::Stopped(fatal.to_string()))?;
+        while self.restored_members().is_some() {
+            if let Err(fatal) = &self.inner.raft.metrics().borrow_watched().running_state {
+                return Err(InitError::Stopped(fatal.to_string()));
+            }
+            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+}

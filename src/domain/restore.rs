@@ -1,0 +1,112 @@
+//! The serial rule of a restore: no number that the lost history may have issued is issued again.
+//!
+//! Nothing that survives a disaster shows how far the lost history went. So each series is sealed,
+//! unless the operator knows a *floor*: a number above all that were issued. Records that survive but
+//! are not kept can prove a floor wrong, never right.
+
+use std::collections::BTreeMap;
+
+use super::command::Command;
+use super::decision::Outcome;
+use super::names::{SeriesCode, StampNumber};
+use super::payment::PaymentOutcome;
+use super::series::{SerialGap, Series, SeriesTerms};
+use super::totals::Totals;
+
+/// What the surviving records after the restore point show of the lost history.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Discarded {
+    /// Payments that they recorded.
+    pub payments: u64,
+    opened: BTreeMap<SeriesCode, SeriesTerms>,
+    /// The number after the highest that they issued or skipped.
+    next_numbers: BTreeMap<SeriesCode, u64>,
+}
+
+impl Discarded {
+    /// Takes note of a command that was executed with `outcome`.
+    pub fn note(&mut self, command: &Command, outcome: &Outcome) {
+        self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
+        let (series, next) = match (command, outcome) {
+            (Command::OpenSeries(terms), Outcome::SeriesOpened) => {
+                self.opened.insert(terms.code(), terms.clone());
+                (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
+            }
+            (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => (*series, gap.end),
+            (_, Outcome::PaymentRecorded(PaymentOutcome::Applied(range))) => {
+                (range.series, range.first.get() + u64::from(range.quantity.get()))
+            }
+            _ => return,
+        };
+        let highest = self.next_numbers.entry(series).or_default();
+        *highest = next.max(*highest);
+    }
+}
+
+/// The gap that a restore makes in one series.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SeriesGap {
+    pub series: SeriesCode,
+    pub gap: SerialGap,
+    /// The gap reaches the end of the series.
+    pub is_sealed: bool,
+    /// The command that makes the gap.
+    pub command: Command,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum FloorError {
+    #[error("there is a floor for series {0}, but no surviving record knows that series")]
+    SeriesUnknown(SeriesCode),
+    #[error("the floor {floor} of series {series} is too low: the surviving records show that numbers below {lowest} are used")]
+    TooLow { series: SeriesCode, floor: u64, lowest: u64 },
+    #[error("the floor {floor} of series {series} is beyond its end, {end}")]
+    BeyondEnd { series: SeriesCode, floor: u64, end: u64 },
+}
+
+/// Returns the gap of every series that the kept ledger or the discarded records know, by code.
+///
+/// # Errors
+/// One of `floors` cannot be right.
+pub fn gaps(kept: &[Series], discarded: &Discarded, floors: &BTreeMap<SeriesCode, u64>) -> Result<Vec<SeriesGap>, FloorError> {
+    let choose_floor = |series: SeriesCode, next: u64, end: u64| {
+        let lowest = discarded.next_numbers.get(&series).map_or(next, |later| next.max(*later));
+        match floors.get(&series).copied() {
+            None => Ok(end),
+            Some(floor) if floor < lowest => Err(FloorError::TooLow { series, floor, lowest }),
+            Some(floor) if floor > end => Err(FloorError::BeyondEnd { series, floor, end }),
+            Some(floor) => Ok(floor),
+        }
+    };
+    let mut gaps = BTreeMap::new();
+    let mut add = |series, first, end, command: &dyn Fn(u64) -> Command| {
+        let floor = choose_floor(series, first, end)?;
+        let gap = SerialGap { first, end: floor };
+        gaps.insert(series, SeriesGap { series, gap, is_sealed: floor == end, command: command(floor) });
+        Ok(())
+    };
+    for series in kept {
+        add(series.code, series.next_number(), series.end_number(), &|floor| Command::SkipSerials {
+            series: series.code,
+            floor,
+        })?;
+    }
+    for terms in discarded.opened.values().filter(|terms| kept.iter().all(|series| series.code != terms.code())) {
+        let open = |floor| Command::OpenSeries(terms.clone().with_floor(Some(floor)).expect("the floor is within the series"));
+        add(terms.code(), terms.first_number().get(), terms.end_number(), &open)?;
+    }
+    match floors.keys().find(|series| !gaps.contains_key(series)) {
+        Some(unknown) => Err(FloorError::SeriesUnknown(*unknown)),
+        None => Ok(gaps.into_values().collect()),
+    }
+}
+
+/// Returns whether a genuine code that no order holds may come from a lost history. `series` is the
+/// code's series, if the ledger has it.
+#[must_use]
+pub fn is_in_gap(totals: &Totals, series: Option<&Series>, number: StampNumber) -> bool {
+    let number = number.get();
+    let is_known = series.is_some_and(|series| (series.first_number.get()..series.end_number()).contains(&number));
+    let is_skipped = series.is_some_and(|series| series.gaps.iter().any(|gap| (gap.first..gap.end).contains(&number)));
+    is_skipped || (totals.is_restored() && !is_known)
+}

@@ -1,0 +1,76 @@
+//! `backup restore`: writes the first data directory of a new cluster.
+
+use chrono::{DateTime, FixedOffset};
+use clap::Args;
+use serde_json::json;
+
+use super::super::exit::Failure;
+use super::super::{ConfigArgs, Global, configuration};
+use super::loss::{self, FloorArgs};
+use super::{Steps, TargetArg, inspect};
+use crate::domain::LedgerTime;
+use crate::operations::backup::catalog;
+use crate::operations::backup::target::Target;
+use crate::operations::config::input;
+use crate::operations::restore::NewNode;
+use crate::operations::restore::from_backup::{self, RestorePoint, Source};
+
+#[derive(Debug, Args)]
+pub(in crate::operations::cli) struct RestoreArgs {
+    #[command(flatten)]
+    at: TargetArg,
+    /// Id of the backup, from `backup list` [default: the newest]
+    id: Option<String>,
+    #[command(flatten)]
+    config: ConfigArgs,
+    #[command(flatten)]
+    floors: FloorArgs,
+    /// Keep the history only up to this time, such as 2024-09-02T14:00:00+07:00
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "through")]
+    until: Option<LedgerTime>,
+    /// Keep the history only up to this log index
+    #[arg(long, value_name = "LOG_INDEX")]
+    through: Option<u64>,
+    /// Restore the backup alone, without the archived audit records that follow it
+    #[arg(long)]
+    no_archive: bool,
+    /// Require that the backup is of the cluster with this id
+    #[arg(long, value_name = "ID")]
+    cluster_id: Option<String>,
+}
+
+/// Requires an offset, because a wrong guess would lose hours of orders.
+fn parse_time(text: &str) -> Result<LedgerTime, String> {
+    let time = input::unquote(text).parse::<DateTime<FixedOffset>>();
+    let time = time.map_err(|_| "must have a date, a time and an offset, such as 2024-09-02T14:00:00+07:00, or Z for UTC")?;
+    u64::try_from(time.timestamp_millis()).map(LedgerTime).map_err(|_| "must be later than 1970".to_owned())
+}
+
+pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
+    let (config, floors) = (configuration::load(&args.config)?.config, args.floors.floors()?);
+    let node = NewNode::of(&config)?;
+    let target = Target::open(&args.at.target)?;
+    let backup = catalog::find(&target, args.id.as_deref()).await?;
+    inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
+    let point = args.until.map(RestorePoint::Time).or(args.through.map(RestorePoint::Index)).unwrap_or(RestorePoint::End);
+    let source = Source { target: &target, backup: &backup, point, with_archive: !args.no_archive };
+    let restored = from_backup::restore(&source, &node, &floors, &Steps::default()).await?;
+    loss::print_restored(global.output, vec![("backup", json!(backup.id))], &restored, &config);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_needs_an_offset() {
+        for typed in ["2024-09-02T07:00:00Z", "2024-09-02T14:00:00+07:00", " 2024-09-02 14:00:00 +0700", "2024-09-02t07:00:00z"]
+        {
+            assert_eq!(parse_time(typed), Ok(LedgerTime(1_725_260_400_000)), "{typed}");
+        }
+        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", ""] {
+            assert!(parse_time(typed).is_err_and(|error| error.contains("offset")), "{typed}");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Restore from a backup and the archived records after it.
+//!
+//! A backup contains the whole audit trail, so the restore point may also lie before it. Records
+//! after the restore point are read too, because they can prove a floor wrong.
+
+use super::rebuild::Rebuild;
+pub use super::rebuild::RestorePoint;
+use super::{Floors, NewNode, Restored};
+use crate::operations::backup::manifest::Backup;
+use crate::operations::backup::target::Target;
+use crate::operations::backup::{Amount, Observer, archive, verify};
+use crate::operations::exit::{Code, Failure};
+
+pub struct Source<'a> {
+    pub target: &'a Target,
+    pub backup: &'a Backup,
+    pub point: RestorePoint,
+    pub with_archive: bool,
+}
+
+/// Writes the data directory of `node`. Blocks the thread for a time proportional to the history.
+///
+/// # Errors
+/// The source is damaged or has another serial key, a floor is wrong, or the directory is not empty.
+/// Nothing is left behind.
+pub async fn restore(
+    source: &Source<'_>,
+    node: &NewNode,
+    floors: &Floors,
+    observer: &dyn Observer,
+) -> Result<Restored, Failure> {
+    let Backup { id, manifest } = source.backup;
+    if hex::encode(node.key_check) != manifest.key_check {
+        return Err(node.other_key(&format!("backup {id}")));
+    }
+    let mut rebuild = Rebuild::start(node, source.point)?;
+    replay_backup(source, &mut rebuild, observer).await?;
+    if source.with_archive {
+        replay_archive(source, &mut rebuild, observer).await?;
+    }
+    check_point(source.point, &rebuild)?;
+    rebuild.finish(&manifest.cluster_id, floors).await
+}
+
+async fn replay_backup(source: &Source<'_>, rebuild: &mut Rebuild<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+    let backup = source.backup;
+    let ledger = verify::fetch(source.target, backup, &rebuild.dir.scratch(), observer).await?;
+    let (mut next, last) = (0, backup.manifest.state.log_index);
+    observer.begin("replaying", Amount::Entries(last + 1));
+    let damaged = |error| verify::refused(backup, error);
+    loop {
+        let page = ledger.audit_page(next).map_err(damaged)?;
+        if page.is_empty() {
+            break;
+        }
+        rebuild.feed(&page, damaged).await?;
+        next += page.len() as u64;
+        observer.advance(page.len() as u64);
+    }
+    if rebuild.later.last_index == last { Ok(()) } else { verify::check_replayed(backup, &rebuild.meta()) }
+}
+
+async fn replay_archive(source: &Source<'_>, rebuild: &mut Rebuild<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+    let mut archive = archive::Reader::after(source.target, source.backup).await?;
+    observer.begin("replaying the archive", Amount::Entries(archive.last_index - source.backup.manifest.state.log_index));
+    loop {
+        let intact = rebuild.meta().applied.unwrap_or_default().index;
+        let next = format!("to give up the records after the damage, add --through {intact}");
+        let records = match archive.next().await {
+            Ok(Some(records)) => records,
+            Ok(None) => return Ok(()),
+            Err(failure) if failure.code != Code::VerificationFailed => return Err(failure),
+            Err(failure) if rebuild.has_reached_point() => {
+                observer.note(&format!("warning: {}; floors are not checked against the later records", failure.message));
+                return Ok(());
+            }
+            Err(failure) => return Err(Failure { next, ..failure }),
+        };
+        rebuild
+            .feed(&records, |error| Failure::new(Code::VerificationFailed, format!("the audit archive: {error}"), &next))
+            .await?;
+        observer.advance(records.len() as u64);
+    }
+}
+
+fn check_point(point: RestorePoint, rebuild: &Rebuild<'_>) -> Result<(), Failure> {
+    let kept = rebuild.kept().map_err(|error| super::source_failure(&error))?;
+    let (message, next) = match point {
+        RestorePoint::Index(index) if index > kept.position().index => (
+            format!("the history ends at log index {}, before {index}", kept.position().index),
+            "leave --through out to restore all of it",
+        ),
+        RestorePoint::Time(_) if kept.totals.ledger_time.0 == 0 && rebuild.has_reached_point() => {
+            ("the history starts after that time".to_owned(), "check the date and the offset of --until")
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::new(Code::NotFound, message, next))
+}

@@ -1,0 +1,137 @@
+//! Disaster recovery: a new cluster from a backup, or from the survivors of a lost majority.
+//!
+//! Both sources are sequences of audit records. They are replayed into the data directory of one new
+//! node, which verifies them, and the serial rule of [`crate::domain::restore`] is appended. The
+//! source is never changed. `docs/disaster-recovery.md` has the procedure.
+
+pub mod from_backup;
+mod rebuild;
+pub mod survivors;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use super::config::Config;
+use super::exit::{Code, Failure};
+use super::node;
+use crate::domain::restore::{self, Discarded, FloorError, SeriesGap};
+use crate::domain::{KeyCheck, SeriesCode};
+use crate::proto::storage::MemberNode;
+use crate::storage::StorageError;
+use crate::storage::audit::AuditRecord;
+use crate::storage::offline::Committed;
+
+/// For each series that is not to be sealed, the first number to issue.
+pub type Floors = BTreeMap<SeriesCode, u64>;
+
+/// The node of the new cluster whose data directory is written.
+pub struct NewNode {
+    node_id: u64,
+    data_dir: PathBuf,
+    cluster_name: String,
+    members: Vec<MemberNode>,
+    key_file: PathBuf,
+    key_check: KeyCheck,
+}
+
+impl NewNode {
+    /// # Errors
+    /// The configuration is not that of a listed member, or its serial key cannot be read.
+    pub fn of(config: &Config) -> Result<Self, Failure> {
+        let members = node::members(config);
+        if members.iter().all(|member| member.node_id != config.node.id) {
+            let next = "list all nodes of the new cluster in cluster.members, and set node.id to one of them";
+            return Err(Failure::new(Code::Configuration, "node.id is not the id of a member in cluster.members", next));
+        }
+        Ok(Self {
+            node_id: config.node.id,
+            data_dir: config.node.data_dir.clone(),
+            cluster_name: config.cluster.name.clone(),
+            members,
+            key_file: config.serials.key_file.clone(),
+            key_check: node::read_key(config)?.key.key_check(),
+        })
+    }
+
+    fn other_key(&self, source: &str) -> Failure {
+        let message = format!("{} does not hold the serial key of {source}", self.key_file.display());
+        Failure::new(
+            Code::VerificationFailed,
+            message,
+            "set serials.key_file to the old cluster's key: no code verifies without it",
+        )
+    }
+}
+
+/// What a restore keeps of the old history, and what it gives up.
+#[derive(Debug, Clone)]
+pub struct Loss {
+    pub old_cluster_id: String,
+    pub kept: Committed,
+    /// The highest log index that the source knows. The old cluster may have gone further.
+    pub last_known_index: u64,
+    /// Payments in the known entries that are not kept.
+    pub discarded_payments: u64,
+    pub gaps: Vec<SeriesGap>,
+}
+
+impl Loss {
+    fn new(old_cluster_id: &str, kept: Committed, later: &LaterRecords, floors: &Floors) -> Result<Self, Failure> {
+        let series: Vec<_> = kept.series.values().cloned().collect();
+        let gaps = restore::gaps(&series, &later.discarded, floors).map_err(|error| {
+            let next = match error {
+                FloorError::SeriesUnknown(_) => {
+                    "check the code; open a lost series afterwards, with `stampede series open --floor`"
+                }
+                FloorError::TooLow { .. } => "find out how far the old cluster went, or leave the floor out to seal the series",
+                FloorError::BeyondEnd { .. } => "check the number, or leave the floor out to seal the series",
+            };
+            Failure::new(Code::RefusedForSafety, error.to_string(), next)
+        })?;
+        Ok(Self {
+            old_cluster_id: old_cluster_id.to_owned(),
+            last_known_index: later.last_index.max(kept.position().index),
+            discarded_payments: later.discarded.payments,
+            kept,
+            gaps,
+        })
+    }
+}
+
+/// Summary of the records that survive but are not kept.
+#[derive(Default)]
+struct LaterRecords {
+    discarded: Discarded,
+    last_index: u64,
+}
+
+impl LaterRecords {
+    fn note(&mut self, record: &AuditRecord) {
+        // Several survivors may have the same entry. Its payments count once.
+        let counted = (record.position.index <= self.last_index).then_some(self.discarded.payments);
+        for audited in record.body.commands().iter().filter(|audited| !audited.reply.replayed) {
+            self.discarded.note(&audited.command, &audited.reply.outcome);
+        }
+        self.discarded.payments = counted.unwrap_or(self.discarded.payments);
+        self.last_index = self.last_index.max(record.position.index);
+    }
+}
+
+/// A finished restore.
+#[derive(Debug, Clone)]
+pub struct Restored {
+    pub cluster_id: String,
+    pub restored_at_index: u64,
+    pub loss: Loss,
+}
+
+/// Converts an error of a stopped node's directory.
+#[must_use]
+pub fn source_failure(error: &StorageError) -> Failure {
+    let (code, next) = match error {
+        StorageError::Io { .. } => (Code::Failed, "check the disk and the directory's permissions, then run the command again"),
+        StorageError::Corrupt { .. } => (Code::VerificationFailed, "use another node's data directory, or a backup"),
+        StorageError::Unusable(_) => (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir`"),
+    };
+    Failure::new(code, error.to_string(), next)
+}

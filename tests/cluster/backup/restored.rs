@@ -1,0 +1,78 @@
+//! Support for the tests of `backup restore` and `recover`: a new cluster, at new addresses.
+
+use std::path::PathBuf;
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+use crate::harness::{Cluster, until};
+
+pub(super) struct NewCluster {
+    pub(super) cluster: Cluster,
+    /// The node whose data directory is restored.
+    node: u64,
+}
+
+impl NewCluster {
+    pub(super) fn of(nodes: usize) -> Self {
+        Self { cluster: Cluster::new(nodes), node: 1 }
+    }
+
+    pub(super) fn restoring_node(self, node: u64) -> Self {
+        Self { node, ..self }
+    }
+
+    pub(super) fn data_dir(&self) -> PathBuf {
+        self.cluster.data_dir(self.node)
+    }
+
+    /// Returns the command with the configuration of the restored node.
+    pub(super) fn command(&self, args: &[&str]) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+        command.args(args).args(self.cluster.command(self.node).get_args().skip(1));
+        command
+    }
+
+    pub(super) fn run(&self, args: &[&str]) -> Output {
+        self.command(args).output().unwrap()
+    }
+
+    #[track_caller]
+    pub(super) fn json(&self, args: &[&str]) -> Value {
+        let output = self.run(&[args, &["-o", "json"]].concat());
+        assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    pub(super) fn start(&mut self) {
+        self.cluster.nodes().into_iter().for_each(|node| self.cluster.start(node));
+        self.cluster.nodes().into_iter().for_each(|node| self.cluster.until_started(node));
+    }
+
+    pub(super) fn init(self) -> Cluster {
+        let output = self.cluster.stampede_at(self.node, &["init"]);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        self.cluster.until_leader();
+        until("every node has the restored ledger", || self.cluster.same_digest());
+        self.cluster
+    }
+}
+
+/// Sells two stamps, and returns their order.
+pub(super) fn sold(cluster: &Cluster, series: &str) -> Value {
+    let placed = cluster.json(None, &["order", "place", "--series", series, "--quantity", "2"]);
+    let id = placed["order_id"].as_str().unwrap();
+    cluster.json(None, &["order", "pay", id, "--gateway", "manual"]);
+    cluster.json(None, &["order", "get", id])
+}
+
+pub(super) fn code_of(order: &Value) -> &str {
+    order["codes"][0].as_str().unwrap_or_else(|| panic!("no code in {order}"))
+}
+
+/// Returns the status of the order's first stamp.
+pub(super) fn serial_status(cluster: &Cluster, order: &Value) -> String {
+    let output = cluster.stampede(&["stamp", "verify", code_of(order), "-o", "json"]);
+    let verified: Value = serde_json::from_slice(&output.stdout).unwrap();
+    verified["status"].as_str().unwrap().to_owned()
+}

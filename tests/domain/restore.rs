@@ -1,0 +1,158 @@
+//! The serial rule of a restore.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proptest::prelude::*;
+use stampede::domain::invariants::violations;
+use stampede::domain::restore::{self, Discarded, FloorError};
+use stampede::domain::{
+    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome, Place, Refusal, SerialGap,
+    apply_at_level,
+};
+
+use crate::support::*;
+
+const RECORD: Command = Command::RecordRestore { old_cluster: [1; 16], at_ms: 5 };
+
+fn skip(floor: u64) -> Command {
+    Command::SkipSerials { series: series_code("A24"), floor }
+}
+
+fn open_above(code: &str, floor: u64) -> Command {
+    Command::OpenSeries(terms(code, 100, 10).with_floor(Some(floor)).unwrap())
+}
+
+#[derive(Clone, Default)]
+struct History {
+    ledger: MemoryLedger,
+    index: u64,
+    now: u64,
+}
+
+impl History {
+    /// Checks every invariant after the command.
+    fn run(&mut self, command: &Command) -> Outcome {
+        self.index += 1;
+        let outcome = execute(&mut self.ledger, self.index, self.now, command).outcome;
+        assert_eq!(violations(&self.ledger), [], "after {command:?}");
+        outcome
+    }
+
+    fn of(commands: &[Command]) -> Self {
+        let mut history = Self::default();
+        commands.iter().for_each(|command| _ = history.run(command));
+        history
+    }
+
+    /// Returns the first number that the payment issued, or why it issued none.
+    fn pay(&mut self, payment: &str, order: u8, stamps: u64) -> Result<u64, Outcome> {
+        match self.run(&pay(payment, order, stamps * FACE_VALUE_IDR)) {
+            Outcome::PaymentRecorded(PaymentOutcome::Applied(range)) => Ok(range.first.get()),
+            other => Err(other),
+        }
+    }
+
+    fn serials(&self) -> BTreeSet<u64> {
+        self.ledger.all_orders().filter_map(|order| order.serials()).flat_map(|range| range.numbers()).collect()
+    }
+}
+
+#[test]
+fn reserved_orders_share_what_a_gap_leaves_and_the_rest_are_refunded() {
+    let mut history =
+        History::of(&[open("A24", 100, 10), place(1, "a", "A24", 2), place(2, "a", "A24", 3), place(3, "a", "A24", 3)]);
+    assert_eq!(history.pay("p1", 1, 2), Ok(100));
+    assert_eq!(history.run(&skip(106)), Outcome::SerialsSkipped(SerialGap { first: 102, end: 106 }));
+    assert_eq!(history.run(&skip(104)), Outcome::SerialsSkipped(SerialGap { first: 106, end: 106 }));
+    assert_eq!(history.run(&place(4, "a", "A24", 1)), Outcome::Refused(Refusal::StockExhausted));
+    assert_eq!(history.pay("p3", 3, 3), Ok(106));
+    assert_eq!(history.pay("p2", 2, 3), Err(Outcome::PaymentRecorded(PaymentOutcome::NoStock)));
+    history.now = PAYMENT_WINDOW_MS;
+    assert_eq!(history.run(&expire(10)), Outcome::OrdersExpired { count: 1 });
+    history.run(&place(4, "a", "A24", 1));
+    assert_eq!(history.pay("p4", 4, 1), Ok(109));
+}
+
+#[test]
+fn new_series_needs_a_floor_once_restored() {
+    let mut history = History::of(&[open("A24", 100, 10), RECORD]);
+    assert_eq!(history.run(&open("A24", 100, 10)), Outcome::SeriesOpened, "a replay");
+    assert_eq!(history.run(&open("B24", 100, 10)), Outcome::Refused(Refusal::FloorRequired));
+    assert_eq!(history.run(&open_above("B24", 104)), Outcome::SeriesOpened);
+    history.run(&place(1, "a", "B24", 2));
+    assert_eq!(history.pay("p1", 1, 2), Ok(104));
+    assert_eq!(history.run(&open_above("B24", 104)), Outcome::SeriesOpened);
+    assert_eq!(history.run(&open_above("B24", 105)), Outcome::Refused(Refusal::SeriesReused { field: "floor" }));
+    assert!([99, 111].into_iter().all(|floor| terms("C24", 100, 10).with_floor(Some(floor)).is_err()));
+
+    let Ok(totals) = history.ledger.totals();
+    let in_gap =
+        |code, number| restore::is_in_gap(&totals, history.ledger.series(series_code(code)).unwrap().as_ref(), stamp(number));
+    assert_eq!([103, 104, 109, 110].map(|number| in_gap("B24", number)), [true, false, false, true]);
+    assert!(in_gap("C24", 0) && !restore::is_in_gap(&Default::default(), None, stamp(0)));
+}
+
+#[test]
+fn commands_of_a_restore_need_level_one() {
+    for command in [RECORD, skip(5), open_above("A24", 100)] {
+        let place = Place { log_index: 1, offset: 0 };
+        let Ok(decision) = apply_at_level(&MemoryLedger::default(), FeatureLevel::BASE, place, LedgerTime(0), &command);
+        assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+    }
+}
+
+#[test]
+fn discarded_records_reopen_their_series_sealed_and_bound_every_floor() {
+    let mut history = History::of(&[open("A24", 100, 10)]);
+    let kept: Vec<_> = history.ledger.all_series().cloned().collect();
+    let mut discarded = Discarded::default();
+    for command in [skip(105), open("B24", 100, 10), place(1, "a", "B24", 3), pay("p1", 1, 3 * FACE_VALUE_IDR)] {
+        discarded.note(&command, &history.run(&command));
+    }
+    let commands = |floors: &[(&str, u64)]| {
+        let floors = floors.iter().map(|(code, floor)| (series_code(code), *floor)).collect();
+        restore::gaps(&kept, &discarded, &floors).map(|gaps| gaps.into_iter().map(|gap| gap.command).collect::<Vec<_>>())
+    };
+    assert_eq!(commands(&[]), Ok(vec![skip(110), open_above("B24", 110)]));
+    assert_eq!(commands(&[("A24", 105), ("B24", 103)]), Ok(vec![skip(105), open_above("B24", 103)]));
+    for (code, lowest) in [("A24", 105), ("B24", 103)] {
+        let floor = lowest - 1;
+        assert_eq!(commands(&[(code, floor)]), Err(FloorError::TooLow { series: series_code(code), floor, lowest }));
+    }
+}
+
+fn any_command() -> impl Strategy<Value = Command> {
+    prop_oneof![
+        4 => (0..12_u8).prop_map(|order| place(order, "a", "A24", 1 + u32::from(order % 3))),
+        4 => (0..12_u8, 0..2).prop_map(|(order, nth)| pay(&format!("p{order}-{nth}"), order, (1 + u64::from(order % 3)) * FACE_VALUE_IDR)),
+        1 => (0..12_u8).prop_map(void),
+        1 => (0..12_u8).prop_map(cancel),
+        1 => Just(expire(2)),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(38), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn no_serial_of_a_lost_history_is_issued_again(
+        [kept, lost, after] in prop::array::uniform3(prop::collection::vec(any_command(), 0..30)),
+        margin in prop::option::of(0..3_u64),
+    ) {
+        let run = |history: &mut History, commands: &[Command]| commands.iter().for_each(|command| {
+            history.now += 100;
+            history.run(command);
+        });
+        let mut restored = History::of(&[open("A24", 100, 20)]);
+        run(&mut restored, &kept);
+        let mut old = restored.clone();
+        run(&mut old, &lost);
+        let (before, reached) = (restored.serials(), old.serials().last().map_or(100, |last| last + 1));
+        let floors: BTreeMap<_, _> = margin.map(|margin| (series_code("A24"), 120.min(reached + margin))).into_iter().collect();
+        let series: Vec<_> = restored.ledger.all_series().cloned().collect();
+        restored.run(&RECORD);
+        restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(&gap.command));
+        run(&mut restored, &after);
+        prop_assert_eq!(&restored.serials() & &old.serials(), before);
+    }
+}
