@@ -45,6 +45,10 @@ SEAWEEDFS := $(CACHE)/seaweedfs-$(SEAWEEDFS_VERSION)
 PYTHON_TOOLS := $(CACHE)/tools/python
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
+# The latest release, from which `make upgrade-drill` upgrades.
+RELEASED_COMMIT := f9fcc7e
+RELEASED := $(CACHE)/released-$(RELEASED_COMMIT)/stampede
+
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
@@ -61,7 +65,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
-.PHONY: help drill soak drills simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
+.PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
 .PHONY: report-check build release image dist install-check setup libclang prometheus seaweedfs drill-tools
 
 help: ## Show this list
@@ -76,6 +80,9 @@ soak: build ## Half an hour of an ordinary day with a fault every thirty seconds
 
 drills: build drill-tools ## Run every scenario but the soak with three seeds: about ninety minutes on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
+
+upgrade-drill: build $(RELEASED) ## Upgrade three nodes under load from the latest release, which it builds from the git history
+	$(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 simulation: setup ## Run the seeded simulation optimised, with more seeds than `make test` (SEEDS=200)
 	SIMULATION_SEEDS=$(SEEDS) $(CARGO_DRILL) test $(ALL) --profile dev --test simulation
@@ -182,6 +189,13 @@ $(ROCKSDB_COMPILED): | libclang
 	cp "$$(find $(ROCKSDB_DIR)/build -name librocksdb.a | head -1)" $@.partial
 	mv $@.partial $@
 	rm -rf $(ROCKSDB_DIR)/build
+
+$(RELEASED): | libclang $(ROCKSDB_CHOICE)
+	mkdir -p $(@D)/source
+	git archive $(RELEASED_COMMIT) | tar -x -C $(@D)/source
+	cd $(@D)/source && CARGO_TARGET_DIR=$(@D)/build STAMPEDE_REVISION=$(RELEASED_COMMIT) $(CARGO) build --locked --bin stampede
+	mv $(@D)/build/debug/stampede $@
+	rm -rf $(@D)/source $(@D)/build
 
 $(CARGO_DENY):
 	cargo install cargo-deny --version $(CARGO_DENY_VERSION) --locked --root $(CACHE)/tools

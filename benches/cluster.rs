@@ -83,6 +83,10 @@ async fn measure() -> Result<(), BenchError> {
     if wanted("overload") {
         overload().await?;
     }
+    // It takes ten minutes and 12 GB of disk, so it runs only if it is named.
+    if names.iter().any(|name| name == "backup") {
+        support::backup::backup_and_restore().await?;
+    }
     Ok(())
 }
 

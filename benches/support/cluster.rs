@@ -14,7 +14,7 @@ use super::load::lazy_channel;
 use super::scrape::get;
 
 /// How long a condition may take to come true.
-const WAIT_MAX: Duration = Duration::from_secs(30);
+const WAIT_MAX: Duration = Duration::from_secs(180);
 const POLL: Duration = Duration::from_millis(5);
 
 #[derive(Clone, Copy)]
@@ -38,12 +38,8 @@ impl Cluster {
         let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None] };
         for node in cluster.nodes() {
             fs::write(cluster.config_file(node), cluster.config(node)).expect("configuration file");
-            cluster.spawn(node);
         }
-        for node in cluster.nodes() {
-            cluster.until(&format!("node {node} answers"), async || cluster.status(node).await.is_some()).await;
-        }
-        cluster.admin(1).init(InitRequest { cluster_name: "bench".into() }).await.expect("init");
+        cluster.form().await;
         let leader = cluster.leader().await;
         let series = OpenSeriesRequest {
             series_code: "BEN".into(),
@@ -55,6 +51,30 @@ impl Cluster {
         };
         cluster.admin(leader).open_series(series).await.expect("open series");
         cluster
+    }
+
+    /// Starts every node, and runs `init` on the first.
+    pub async fn form(&mut self) {
+        for node in self.nodes() {
+            self.restart(node).await;
+        }
+        self.admin(1).init(InitRequest { cluster_name: "bench".into() }).await.expect("init");
+    }
+
+    pub fn lose_all_disks(&mut self) {
+        for node in self.nodes() {
+            self.kill(node);
+            fs::remove_dir_all(self.path(&format!("data-{node}"))).expect("a data directory");
+        }
+    }
+
+    /// Returns the path of a file in the cluster's folder.
+    pub fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).display().to_string()
+    }
+
+    pub fn admin_address(&self, node: u64) -> String {
+        format!("127.0.0.1:{}", self.ports(node).admin)
     }
 
     pub fn nodes(&self) -> std::ops::RangeInclusive<u64> {
@@ -111,7 +131,7 @@ impl Cluster {
     }
 
     pub fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
-        AdminServiceClient::new(lazy_channel(&format!("127.0.0.1:{}", self.ports(node).admin)))
+        AdminServiceClient::new(lazy_channel(&self.admin_address(node)))
     }
 
     pub async fn status(&self, node: u64) -> Option<GetStatusResponse> {
@@ -148,7 +168,7 @@ impl Cluster {
     /// All three run and have applied what the leader had when asked.
     pub async fn caught_up(&self) {
         let leader = self.leader().await;
-        let target = self.status(leader).await.map_or(0, |status| status.committed_index);
+        let target = self.status(leader).await.map_or(0, |status| status.committed_index.max(status.applied_index));
         for node in self.nodes() {
             let caught_up = async || self.status(node).await.is_some_and(|status| status.applied_index >= target);
             self.until(&format!("node {node} has caught up"), caught_up).await;

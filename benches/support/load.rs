@@ -55,6 +55,7 @@ impl Buyer {
 }
 
 /// Results of one measurement window.
+#[derive(Default)]
 pub struct Window {
     orders: u64,
     length: Duration,
@@ -65,12 +66,21 @@ impl Window {
     pub fn orders_per_second(&self) -> f64 {
         self.orders as f64 / self.length.as_secs_f64()
     }
+
+    pub fn latency_ms(&self, percentile: usize) -> f64 {
+        self.latencies_us.get(self.latencies_us.len() * percentile / 100).map_or(0.0, |us| *us as f64 / 1e3)
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        (self.orders, self.length) = (self.orders + other.orders, self.length + other.length);
+        self.latencies_us.extend(other.latencies_us);
+        self.latencies_us.sort_unstable();
+    }
 }
 
 impl fmt::Display for Window {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let at = |share: usize| self.latencies_us.get(self.latencies_us.len() * share / 100).map_or(0.0, |us| *us as f64 / 1e3);
-        write!(f, "{:>10.0} {:>9.2} {:>9.2}", self.orders_per_second(), at(50), at(99))
+        write!(f, "{:>10.0} {:>9.2} {:>9.2}", self.orders_per_second(), self.latency_ms(50), self.latency_ms(99))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Three real node processes on loopback, and clients that load them.
 
+pub mod backup;
 pub mod cluster;
 pub mod failed;
 pub mod load;

@@ -40,6 +40,8 @@ pub use crate::aliases::storage_data_dir::*;
 
 const JOINER: &str = "JOINER";
 pub(super) const RESTORING: &str = "RESTORING";
+/// The end of the error for a directory that has [`RESTORING`].
+pub(crate) const UNFINISHED_RESTORE: &str = "holds an unfinished restore";
 
 #[derive(Debug)]
 pub struct DataDir {
@@ -262,8 +264,7 @@ fn reject_unfinished_restore(path: &Path) -> Result<(), StorageError> {
     if !path.join(RESTORING).exists() {
         return Ok(());
     }
-    let advice = "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
-    Err(StorageError::Unusable(format!("{} holds an unfinished restore: {advice}", path.display())))
+    Err(StorageError::Unusable(format!("{} {UNFINISHED_RESTORE}", path.display())))
 }
 
 /// Checks that no entries are missing between the ledger and the start of the log.

@@ -21,6 +21,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::RefundReused { field },
         Refusal::PolicyVersionReused { field },
         Refusal::OtherSerialKey,
+        Refusal::FloorRequired,
         Refusal::SeriesUnknown,
         Refusal::StockExhausted,
         Refusal::OrderUnknown,
@@ -43,7 +44,7 @@ fn refusals() -> Vec<Refusal> {
             Refusal::RefundReused { .. } | Refusal::PolicyVersionReused { .. } | Refusal::OtherSerialKey => {}
             Refusal::SeriesUnknown | Refusal::StockExhausted | Refusal::OrderUnknown | Refusal::RefundUnknown => {}
             Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
-            Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed => {}
+            Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed | Refusal::FloorRequired => {}
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
         }
     }
@@ -104,7 +105,7 @@ fn protos_list_refusals_in_precedence_order() {
     // The comments were found at all.
     let of = |name| methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice());
     assert_eq!(of("PlaceOrder"), Some(["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"].as_slice()));
-    assert_eq!(of("OpenSeries"), Some(["SERIES_REUSED", "OTHER_SERIAL_KEY"].as_slice()));
+    assert_eq!(of("OpenSeries"), Some(["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED"].as_slice()));
     assert_eq!(of("GetPayment"), Some([].as_slice()));
 }
 

@@ -4,6 +4,7 @@
 use std::fmt::Write;
 
 use prost::Message;
+use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
     AccountId, Command, FeatureLevel, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome,
     Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement,
@@ -38,6 +39,7 @@ fn series() -> Series {
         voided: 3,
         reserved: 2,
         opened: place(4),
+        gaps: Vec::new(),
     }
 }
 
@@ -93,6 +95,7 @@ fn payments() -> Vec<(&'static str, Payment)> {
 
 fn totals() -> Totals {
     Totals {
+        restored_at_index: 0,
         orders_awaiting_payment: 1,
         orders_issued: 2,
         orders_cancelled: 3,
@@ -321,7 +324,36 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(files());
     all.push(("meta at level 1", codec::encode_meta(&raised_meta())));
     all.push(("audit raise level", codec::encode_audit_record(&audit_record(raise_level()))));
+    all.push(("series with a gap", codec::encode_series(&series_with_gap())));
+    all.push(("totals after a restore", codec::encode_totals(&restored_totals())));
+    all.push(("audit restore", codec::encode_audit_record(&audit_record(restore()))));
     all
+}
+
+const GAP: SerialGap = SerialGap { first: 1_043, end: 1_500 };
+
+fn series_with_gap() -> Series {
+    Series { gaps: vec![GAP], ..series() }
+}
+
+fn restored_totals() -> Totals {
+    Totals { restored_at_index: 12, ..totals() }
+}
+
+fn restore() -> AuditBody {
+    let terms = SeriesTerms::new(series_code(2), StampNumber::new(0).unwrap(), 9, 10_000, 900_000, [1; 8]).unwrap();
+    let executed = [
+        (Command::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 }, Outcome::RestoreRecorded),
+        (Command::SkipSerials { series: series_code(1), floor: GAP.end }, Outcome::SerialsSkipped(GAP)),
+        (Command::OpenSeries(terms.with_floor(Some(0)).unwrap()), Outcome::SeriesOpened),
+    ];
+    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), executed.iter().map(|(command, _)| command.clone()).collect());
+    let audited = |(command, outcome)| AuditedCommand {
+        command,
+        reply: Reply { place: place(12), replayed: false, outcome },
+        expired: Vec::new(),
+    };
+    AuditBody::Commands { batch, commands: executed.map(audited).into(), cluster: None }
 }
 
 fn raised_meta() -> LedgerMeta {
@@ -365,8 +397,12 @@ fn every_encoding_is_frozen() {
 
 #[test]
 fn encodings_round_trip() {
-    assert_eq!(codec::decode_series(&codec::encode_series(&series())).unwrap(), series());
-    assert_eq!(codec::decode_totals(&codec::encode_totals(&totals())).unwrap(), totals());
+    for series in [series(), series_with_gap()] {
+        assert_eq!(codec::decode_series(&codec::encode_series(&series)).unwrap(), series);
+    }
+    for totals in [totals(), restored_totals()] {
+        assert_eq!(codec::decode_totals(&codec::encode_totals(&totals)).unwrap(), totals);
+    }
     for meta in [meta(), changed_meta(), raised_meta()] {
         assert_eq!(codec::decode_meta(&codec::encode_meta(&meta)).unwrap(), meta);
     }
@@ -386,7 +422,7 @@ fn encodings_round_trip() {
         assert_eq!(entry.position, position(12));
         assert_eq!(format!("{:?}", entry.body), format!("{body:?}"), "{name}");
     }
-    for (name, body) in audit_bodies().into_iter().chain([("audit raise level", raise_level())]) {
+    for (name, body) in audit_bodies().into_iter().chain([("audit raise level", raise_level()), ("audit restore", restore())]) {
         let record = audit_record(body);
         assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record, "{name}");
     }

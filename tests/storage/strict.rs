@@ -24,6 +24,7 @@ fn open_series() -> proto::OpenSeries {
         face_value_idr: 10_000,
         payment_window_ms: 1_000,
         key_check: vec![7; 8].into(),
+        floor: None,
     }
 }
 
@@ -36,7 +37,8 @@ fn record_payment() -> proto::RecordPayment {
 }
 
 fn series() -> proto::SeriesRecord {
-    let proto::OpenSeries { series_code, first_number, capacity, face_value_idr, payment_window_ms, key_check } = open_series();
+    let proto::OpenSeries { series_code, first_number, capacity, face_value_idr, payment_window_ms, key_check, .. } =
+        open_series();
     proto::SeriesRecord {
         series_code,
         first_number,
@@ -48,6 +50,7 @@ fn series() -> proto::SeriesRecord {
         reserved: 0,
         opened: place(),
         voided: 0,
+        gaps: Vec::new(),
     }
 }
 

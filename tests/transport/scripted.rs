@@ -132,6 +132,7 @@ fn series_code() -> SeriesCode {
 /// The series `AAA`, opened with the key of this check.
 fn opened_with(key_check: KeyCheck) -> ScriptedView {
     let series = Series {
+        gaps: Vec::new(),
         code: series_code(),
         first_number: StampNumber::new(1).unwrap(),
         capacity: limits::SERIES_CAPACITY_MAX,

@@ -223,6 +223,7 @@ fn a_series() -> Series {
     let terms = |code| crate::domain::SeriesCode::new(code).unwrap();
     Series {
         code: terms("CPN"),
+        gaps: Vec::new(),
         first_number: crate::domain::StampNumber::new(1).unwrap(),
         capacity: 0,
         face_value: crate::domain::Rupiah::from_idr(10_000),

@@ -5,6 +5,7 @@
 use crate::consensus::StartError;
 use crate::operations::exit::{Code, Failure};
 use crate::storage::StorageError;
+use crate::storage::data_dir::UNFINISHED_RESTORE;
 use crate::storage::log::LAST_WRITE;
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
@@ -13,6 +14,7 @@ const CORRUPT: &str = "do not restart the node on this data: replace it with a n
 const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is faulty: replace the node";
 const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
                         node's own directory is lost, replace the node";
+const RESTORE_AGAIN: &str = "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
 const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";
 
 #[must_use]
@@ -21,6 +23,7 @@ pub fn of_storage(error: &StorageError) -> Failure {
         StorageError::Io { .. } => (Code::StorageIo, DISK),
         StorageError::Corrupt { what, .. } if what == LAST_WRITE => (Code::StorageCorrupt, TORN),
         StorageError::Corrupt { .. } => (Code::StorageCorrupt, CORRUPT),
+        StorageError::Unusable(cause) if cause.ends_with(UNFINISHED_RESTORE) => (Code::StorageUnusable, RESTORE_AGAIN),
         StorageError::Unusable(_) => (Code::StorageUnusable, UNUSABLE),
     };
     Failure::new(code, error.to_string(), next)

@@ -10,6 +10,7 @@ use stampede::operations::backup::{catalog, verify};
 use stampede::storage::codec::{decode_meta, encode_meta};
 use stampede::storage::keys::{META, Table};
 
+use super::restored::NewCluster;
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
 
 /// Stores a manifest under the id that fits it, as a faulty writer would.
@@ -85,9 +86,7 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
     let mut manifest = runtime.block_on(async {
         let opened = Target::open(&Location::Folder(target.path(""))).unwrap();
         let backup = catalog::find(&opened, None).await.unwrap();
-        verify::fetch_verified(&opened, &backup, dir.path(), &()).await.unwrap();
-        let again = verify::fetch_verified(&opened, &backup, dir.path(), &()).await;
-        assert!(again.err().unwrap().message.ends_with("is not empty"));
+        verify::fetch(&opened, &backup, dir.path(), &()).await.unwrap();
         backup.manifest
     });
     let mut options = rocksdb::Options::default();
@@ -128,6 +127,7 @@ fn wrong_ledger_with_correct_hashes_is_refused() {
     ] {
         let id = store_without_a_record(&target, table, is_digest_adjusted);
         assert_refused(&target.run(&cluster, "verify", &[&id]), 12, &[&id, cause]);
+        assert_refused(&NewCluster::of(1).run(&["backup", "restore", target.arg(), &id]), 12, &[&id, cause]);
         fs::remove_file(target.manifest_path(&id)).unwrap();
     }
 }

@@ -121,3 +121,26 @@ fn directories_of_two_clusters_or_of_none_are_refused() {
     assert_refused(&plan([&dir_of(&one, 1), missing.to_str().unwrap()]), 5, &["is not a data directory"]);
     assert!(!missing.exists());
 }
+
+#[test]
+fn history_of_level_zero_is_recovered_at_level_one_without_its_join_tokens() {
+    let mut old = Cluster::new(1);
+    old.start_in(1, &[("STAMPEDE_LEVEL_CAP", "0".as_ref())]);
+    old.until_started(1);
+    old.form();
+    let order = sold(&old, "CPN");
+    old.token();
+    assert_refused(&old.stampede(&["series", "open", "NEW", "--capacity", "9", "--floor", "5"]), 1, &["upgrade finalize"]);
+    let open_tokens =
+        |cluster: &Cluster| String::from_utf8_lossy(&cluster.stampede(&["member", "list"]).stderr).contains("token");
+    assert!(open_tokens(&old));
+    old.kill(1);
+
+    let mut new = NewCluster::of(1);
+    new.json(&["recover", "apply", "--from", &dir_of(&old, 1), "--confirm", "test"]);
+    new.start();
+    let new = new.init();
+    assert_eq!(new.json(None, &["upgrade", "status"])["level"], 1);
+    assert_eq!(serial_status(&new, &order), "issued");
+    assert!(!open_tokens(&new));
+}

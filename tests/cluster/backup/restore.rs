@@ -176,7 +176,7 @@ fn killed_restore_cannot_be_started_and_can_be_repeated() {
         new.cluster.start(1);
         assert_eq!(new.cluster.wait(1).code(), Some(22), "{point}");
     }
-    assert!(new.cluster.log(1).contains("unfinished restore"));
+    assert!(new.cluster.log(1).contains("unfinished restore") && !new.cluster.log(1).contains("replace the node"));
     new.json(&restore);
     assert_refused(&new.run(&restore), 5, &["is not empty", "nothing was changed"]);
     new.start();
@@ -185,7 +185,7 @@ fn killed_restore_cannot_be_started_and_can_be_repeated() {
     new.start();
     assert_eq!(new.cluster.statuses()[0]["role"], "uninitialized");
     let mut new = new.init();
-    assert_refused(&new.stampede(&["init"]), 1, &["ALREADY_INITIALIZED"]);
+    assert_refused(&new.stampede(&["init"]), 5, &["ALREADY_INITIALIZED"]);
     new.kill(1);
     new.start(1);
     new.until_leader();
