@@ -7,8 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::domain::FeatureLevel;
+use crate::domain::{FeatureLevel, LevelTooLow};
 use crate::limits;
+use crate::proto::storage::MemberNode;
 use crate::storage::cluster::ClusterRefusal;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,6 +119,12 @@ pub enum MemberError {
     Silent(u64),
     #[error("{0}: refused")]
     QuorumAtRisk(String),
+    #[error("{address} is already an address of node {node_id}")]
+    AddressInUse { address: String, node_id: u64 },
+    #[error("node {node_id} is still running at {address}, and two nodes with one id could vote twice")]
+    Running { node_id: u64, address: String },
+    #[error(transparent)]
+    LevelTooLow(#[from] LevelTooLow),
     #[error("{0}")]
     Token(#[from] ClusterRefusal),
     /// A node lacks a feature level that the change needs, or is not known to have it.
@@ -184,6 +191,18 @@ impl MembershipView {
 
     pub(super) fn is_joint(&self) -> bool {
         self.voter_sets.len() > 1
+    }
+
+    /// Checks that the voters have a reachable quorum while `node_id` is stopped to be moved.
+    pub(super) fn check_can_spare(&self, node_id: u64) -> Result<(), MemberError> {
+        let mut quorum = self.quorum(&self.voters());
+        quorum.heard.retain(|heard| *heard != node_id);
+        if quorum.holds() {
+            return Ok(());
+        }
+        Err(MemberError::QuorumAtRisk(format!(
+            "moving node {node_id} leaves {quorum} (`stampede member set-address --offline` needs no quorum)"
+        )))
     }
 
     pub(super) fn plan(&self, change: MemberChange) -> Result<MemberPlan, MemberError> {
@@ -284,6 +303,36 @@ impl MembershipView {
     }
 }
 
+/// Returns `members` with the addresses in `changes`. An empty address stays as it is, and an id
+/// that is not a member is ignored.
+///
+/// # Errors
+/// [`MemberError::AddressInUse`] if a changed address would be in use twice.
+pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<Vec<MemberNode>, MemberError> {
+    let changed = |old: &MemberNode| {
+        let Some(new) = changes.iter().find(|new| new.node_id == old.node_id) else { return old.clone() };
+        let either = |new: &String, old: &String| if new.is_empty() { old.clone() } else { new.clone() };
+        MemberNode {
+            node_id: old.node_id,
+            peer_address: either(&new.peer_address, &old.peer_address),
+            client_address: either(&new.client_address, &old.client_address),
+        }
+    };
+    let addresses = |members: &[MemberNode]| -> Vec<(u64, String)> {
+        let both = |node: &MemberNode| [(node.node_id, node.peer_address.clone()), (node.node_id, node.client_address.clone())];
+        members.iter().flat_map(both).collect()
+    };
+    let after: Vec<MemberNode> = members.iter().map(changed).collect();
+    let (old, new) = (addresses(members), addresses(&after));
+    // Only changed addresses are checked: a replacement may share those of the node it replaces.
+    for (slot, (_, address)) in new.iter().enumerate().filter(|(slot, new)| **new != old[*slot]) {
+        if let Some((_, (node_id, _))) = new.iter().enumerate().find(|(other, (_, used))| *other != slot && used == address) {
+            return Err(MemberError::AddressInUse { address: address.clone(), node_id: *node_id });
+        }
+    }
+    Ok(after)
+}
+
 pub(super) fn format_ids(voters: &BTreeSet<u64>) -> String {
     voters.iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }
@@ -332,6 +381,22 @@ mod tests {
         ];
         for (facts, change, told) in table {
             assert_eq!(refused(&facts, change), told);
+        }
+    }
+
+    #[test]
+    fn addresses_can_be_swapped_but_not_shared() {
+        let at = |node_id, peer: &str, client: &str| MemberNode {
+            node_id,
+            peer_address: peer.into(),
+            client_address: client.into(),
+        };
+        let members = [at(1, "a:1", "a:2"), at(2, "b:1", "b:2")];
+        let swapped = with_addresses(&members, &[at(1, "b:1", ""), at(2, "a:1", ""), at(3, "a:2", "")]);
+        assert_eq!(swapped.unwrap(), [at(1, "b:1", "a:2"), at(2, "a:1", "b:2")]);
+        for (address, node_id) in [("b:1", 2), ("b:2", 2), ("a:2", 1)] {
+            let refused = with_addresses(&members, &[at(1, address, "")]);
+            assert_eq!(refused, Err(MemberError::AddressInUse { address: address.to_owned(), node_id }));
         }
     }
 

@@ -44,6 +44,11 @@ pub trait Peers: Send + Sync + 'static {
     type Link: PeerLink;
 
     fn link(&self, node_id: u64, peer_address: &str) -> Self::Link;
+
+    /// The peer address to use for this member instead of the one in the log, if any.
+    fn moved_to(&self, _node_id: u64) -> Option<String> {
+        None
+    }
 }
 
 /// RPC client for one peer. Cheap to clone: clones share the connection.

@@ -5,6 +5,7 @@
 //! NODE        NodeIdentity (format version, node id, cluster); created last,
 //!             and synced before the node's first vote
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
+//! ADDRESSES   member addresses that were set offline, until the log has them
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/

@@ -1,17 +1,20 @@
-//! The `NODE` file of a data directory: its format version, node id and cluster.
+//! The files that say who a node is and where its peers are: `NODE` has the format version, node id
+//! and cluster, and `ADDRESSES` any member addresses that were set offline.
 
 use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use prost::Message;
 
-use super::StorageError;
-use super::files::replace_file;
+use super::codec::corrupt;
+use super::files::{io, read_file, replace_file, sync_dir};
 use super::format::{format_of, level_of};
+use super::{DataDir, StorageError};
 use crate::domain::FeatureLevel;
-use crate::proto::storage::NodeIdentity;
+use crate::proto::storage::{AddressChange, NodeIdentity};
 
 pub(super) const NODE: &str = "NODE";
+const ADDRESSES: &str = "ADDRESSES";
 
 #[derive(Debug)]
 pub(super) struct IdentityFile {
@@ -55,5 +58,33 @@ impl IdentityFile {
     /// Raises the format to that of `level`, if it is lower. Blocks.
     pub(super) fn pledge(&self, level: FeatureLevel) -> Result<(), StorageError> {
         self.update(|old| Ok(NodeIdentity { format_version: old.format_version.max(format_of(level)), ..old }), || ())
+    }
+}
+
+impl DataDir {
+    /// Returns the addresses that were set offline for the directory's present cluster.
+    ///
+    /// # Errors
+    /// The file is unreadable or corrupt.
+    pub fn address_change(&self) -> Result<Option<AddressChange>, StorageError> {
+        let path = self.path().join(ADDRESSES);
+        let Some(bytes) = read_file(&path)? else { return Ok(None) };
+        let change = AddressChange::decode(bytes.as_slice()).map_err(|error| corrupt(&path.display().to_string(), error))?;
+        Ok((change.cluster_id == self.identity().cluster_id).then_some(change))
+    }
+
+    /// Replaces the addresses that were set offline, and syncs them. Blocks.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn save_address_change(&self, change: &AddressChange) -> Result<(), StorageError> {
+        replace_file(self.path(), ADDRESSES, &change.encode_to_vec(), || ())
+    }
+
+    /// # Errors
+    /// The file does not exist or cannot be removed.
+    pub fn remove_address_change(&self) -> Result<(), StorageError> {
+        std::fs::remove_file(self.path().join(ADDRESSES)).map_err(io("remove ADDRESSES"))?;
+        sync_dir(self.path())
     }
 }

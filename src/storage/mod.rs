@@ -43,6 +43,7 @@ pub use log::RocksLog;
 pub use stats::{DiskStats, StoreStats};
 
 use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView, Reply};
+use crate::proto::storage::MemberNode;
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
 
 #[doc(hidden)]
@@ -179,6 +180,34 @@ pub struct LedgerMeta {
     pub audit_head: AuditHash,
     /// Join tokens, allocated node ids and the feature level.
     pub cluster: ClusterState,
+}
+
+impl LedgerMeta {
+    /// The voters and learners of the applied membership.
+    #[must_use]
+    pub fn members(&self) -> &[MemberNode] {
+        self.membership.as_ref().map_or(&[], AppliedMembership::members)
+    }
+
+    /// The log index of the applied membership.
+    #[must_use]
+    pub fn membership_index(&self) -> u64 {
+        self.membership.as_ref().map_or(0, AppliedMembership::index)
+    }
+}
+
+impl AppliedMembership {
+    /// The voters and learners.
+    #[must_use]
+    pub fn members(&self) -> &[MemberNode] {
+        self.membership.as_ref().map_or(&[], |membership| &membership.nodes)
+    }
+
+    /// The log index of the entry that set this membership.
+    #[must_use]
+    pub fn index(&self) -> u64 {
+        self.position.map_or(0, |position| position.index)
+    }
 }
 
 /// The sum of the hashes of every key and record. Equal contents give equal digests, whatever the

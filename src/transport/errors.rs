@@ -118,6 +118,8 @@ reasons! {
     MembersFull "MEMBERS_FULL" FailedPrecondition None;
     MemberBehind "MEMBER_BEHIND" FailedPrecondition None;
     QuorumAtRisk "QUORUM_AT_RISK" FailedPrecondition None;
+    AddressInUse "ADDRESS_IN_USE" FailedPrecondition None;
+    MemberRunning "MEMBER_RUNNING" FailedPrecondition None;
     LedgersDisagree "LEDGERS_DISAGREE" FailedPrecondition None;
     LevelUnsupported "LEVEL_UNSUPPORTED" FailedPrecondition None;
     // Peer calls.
@@ -401,6 +403,9 @@ impl From<MemberError> for Failure {
             MemberError::Full(_) | MemberError::Token(ClusterRefusal::TokensFull) => Reason::MembersFull,
             MemberError::Behind { .. } | MemberError::Silent(_) => Reason::MemberBehind,
             MemberError::QuorumAtRisk(_) => Reason::QuorumAtRisk,
+            MemberError::AddressInUse { .. } => Reason::AddressInUse,
+            MemberError::Running { .. } => Reason::MemberRunning,
+            MemberError::LevelTooLow(_) => Reason::LevelTooLow,
             MemberError::Token(_) => Reason::TokenRefused,
             MemberError::LedgersDisagree => Reason::LedgersDisagree,
             MemberError::LevelUnsupported(_) => Reason::LevelUnsupported,

@@ -195,6 +195,7 @@ methods! {
         promote_member "PromoteMember" "unary";
         remove_member "RemoveMember" "unary";
         replace_member "ReplaceMember" "unary";
+        set_member_address "SetMemberAddress" "unary";
         get_upgrade_status "GetUpgradeStatus" "unary";
         finalize_upgrade "FinalizeUpgrade" "unary";
     }

@@ -130,8 +130,16 @@ impl PeerService for Peers {
                 // A term above 0 counts too: a vote is granted only after some member has started
                 // the log.
                 let made = status.initialized || status.term > 0;
-                let serial_key_check = self.identity.serial_key_check.clone();
-                Ok(Response::new(IdentifyResponse { cluster_id, cluster_name, made, serial_key_check }))
+                Ok(Response::new(IdentifyResponse {
+                    cluster_id,
+                    cluster_name,
+                    made,
+                    serial_key_check: self.identity.serial_key_check.clone(),
+                    // Read before the membership, so that `false` is never sent with an older one.
+                    overrides_addresses: self.identity.addresses().is_overriding(),
+                    membership: self.node.ledger().meta().membership,
+                    leads: self.node.hears_a_majority(),
+                }))
             })
             .await
     }

@@ -162,6 +162,13 @@ impl Cluster {
         node
     }
 
+    /// Configures a stopped node with new ports, in its own file and in `cluster.members`.
+    pub(crate) fn move_node(&mut self, node: u64) {
+        self.ports[index(node)] = free_ports(1)[0];
+        fs::write(self.path("shared.toml"), self.shared_config()).unwrap();
+        fs::write(self.file(node), self.node_config(node)).unwrap();
+    }
+
     /// Removes `node.id` from the node's configuration.
     pub(crate) fn forget_id(&self, node: u64) {
         fs::write(self.file(node), self.node_config(node).replace(&format!("id = {node}\n"), "")).unwrap();

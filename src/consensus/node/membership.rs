@@ -252,7 +252,7 @@ where
     }
 
     /// Waits for a committed membership to plan against, and returns it with its log id.
-    async fn wait_for_committed_membership(
+    pub(super) async fn wait_for_committed_membership(
         &self,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(MembershipView, Option<LogId>), MemberError> {
@@ -338,7 +338,7 @@ where
 
     /// Proposes the change in its own task, so that it leaves the joint configuration even if the
     /// caller stops waiting.
-    async fn propose_members(
+    pub(super) async fn propose_members(
         &self,
         changing: ChangeGuard,
         changes: Changes,

@@ -1,5 +1,6 @@
 //! A cluster member: the entry point to consensus for transport, operations and the simulation.
 
+mod addresses;
 pub(super) mod admin;
 pub(super) mod drain;
 mod levels;
@@ -181,7 +182,7 @@ where
         let stopped = Arc::new(AtomicBool::new(false));
         let leader_contact = Arc::<LeaderContact<RT>>::default();
         let isolation = Arc::new(IsolationDetector::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
-        drop(TypeConfig::<RT>::spawn(links.clone().prune_removed_members::<RT>(raft.server_metrics())));
+        drop(TypeConfig::<RT>::spawn(links.clone().track_membership::<RT>(raft.server_metrics())));
         let inner = Inner {
             settings,
             raft,

@@ -41,38 +41,46 @@ use crate::consensus::types::{Member, Snapshot, TypeConfig, Vote};
 use crate::limits;
 use crate::proto::raft::{self, AppendResponse};
 
-/// One link per member, created on first use and dropped when the member is removed.
+/// One link per member, created on first use and dropped when the member is removed or moves.
 pub(crate) struct Links<P: Peers> {
     peers: P,
     made: Mutex<BTreeMap<(u64, String), P::Link>>,
+    /// The effective membership.
+    members: Mutex<BTreeMap<u64, Member>>,
 }
 
 impl<P: Peers> Links<P> {
     pub(crate) fn new(peers: P) -> Arc<Self> {
-        Arc::new(Self { peers, made: Mutex::default() })
+        Arc::new(Self { peers, made: Mutex::default(), members: Mutex::default() })
     }
 
     pub(crate) fn get(&self, node_id: u64, member: &Member) -> P::Link {
         let mut made = self.made.lock();
-        let link = made.entry((node_id, member.peer_address.clone()));
-        link.or_insert_with(|| self.peers.link(node_id, &member.peer_address)).clone()
+        let link = made.entry((node_id, self.address(node_id, member)));
+        link.or_insert_with_key(|(_, address)| self.peers.link(node_id, address)).clone()
     }
 
-    /// Drops the links of removed members until Raft stops. Existing clones stay valid, so openraft
-    /// can finish a replication.
-    pub(crate) async fn prune_removed_members<RT: AsyncRuntime>(
+    fn address(&self, node_id: u64, member: &Member) -> String {
+        self.peers.moved_to(node_id).unwrap_or_else(|| member.peer_address.clone())
+    }
+
+    /// Returns the link to the present address of a member.
+    fn current(&self, node_id: u64) -> Option<P::Link> {
+        self.members.lock().get(&node_id).map(|member| self.get(node_id, member))
+    }
+
+    /// Follows the membership until Raft stops, and drops the links that it outdates. Existing
+    /// clones stay valid, so openraft can finish a replication.
+    pub(crate) async fn track_membership<RT: AsyncRuntime>(
         self: Arc<Self>,
         mut metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
     ) {
         loop {
             let membership = metrics.borrow_watched().membership_config.clone();
-            let is_member = |node_id: u64, address: &str| {
-                membership.membership().get_node(&node_id).is_some_and(|member| member.peer_address == address)
-            };
-            {
-                let mut made = self.made.lock();
-                made.retain(|(node_id, address), _| is_member(*node_id, address));
-            }
+            *self.members.lock() = membership.nodes().map(|(node_id, member)| (*node_id, member.clone())).collect();
+            self.made.lock().retain(|(node_id, address), _| {
+                membership.get_node(node_id).is_some_and(|member| self.address(*node_id, member) == *address)
+            });
             if metrics.changed().await.is_err() {
                 return;
             }
@@ -88,14 +96,14 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
-    fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P::Link> {
-        let heard = self.heard.clone();
-        Network { target, link: self.links.get(target, node), append_answer_within, failure: self.failure.clone(), heard }
+    fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P> {
+        let (links, heard) = (self.links.clone(), self.heard.clone());
+        Network { target, link: links.get(target, node), links, append_answer_within, failure: self.failure.clone(), heard }
     }
 }
 
 impl<RT: AsyncRuntime, P: Peers> RaftNetworkFactory<TypeConfig<RT>> for NetworkFactory<RT, P> {
-    type Network = Network<RT, P::Link>;
+    type Network = Network<RT, P>;
 
     async fn new_client(&mut self, target: u64, node: &Member) -> Self::Network {
         self.network(target, node, Some(self.append_timeout))
@@ -107,9 +115,10 @@ impl<RT: AsyncRuntime, P: Peers> RaftNetworkFactory<TypeConfig<RT>> for NetworkF
 }
 
 /// openraft's RPC client for one peer.
-pub(crate) struct Network<RT: AsyncRuntime, K> {
+pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     target: u64,
-    link: K,
+    link: P::Link,
+    links: Arc<Links<P>>,
     /// Response timeout for replication. A sync on a slow disk can take many heartbeats, and
     /// resending would not help. `None` uses openraft's timeout, which is under one heartbeat.
     append_answer_within: Option<Duration>,
@@ -162,7 +171,15 @@ fn invalid_message<RT: AsyncRuntime>(error: WireError) -> RPCError<TypeConfig<RT
     RPCError::Unreachable(Unreachable::from_string(error))
 }
 
-impl<RT: AsyncRuntime, K> Network<RT, K> {
+impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
+    /// openraft keeps a client for a whole term, during which the peer's address may change.
+    fn link(&mut self) -> &P::Link {
+        if let Some(current) = self.links.current(self.target) {
+            self.link = current;
+        }
+        &self.link
+    }
+
     fn handle_vote_response(
         &self,
         response: Result<raft::VoteResponse, LinkError>,
@@ -179,7 +196,7 @@ fn append_result<RT: AsyncRuntime>(
     wire::append_result_from_wire(response.map_err(rpc_error)?).map_err(invalid_message)
 }
 
-impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<RT, K> {
+impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT, P> {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
@@ -210,7 +227,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
             // loop.
             let Some(first) = requests.next().await else { return Ok(stream::empty().boxed()) };
             let requests = stream::once(std::future::ready(first)).chain(requests).boxed();
-            let responses = self.link.append(requests, answer_within).await.map_err(rpc_error)?;
+            let responses = self.link().append(requests, answer_within).await.map_err(rpc_error)?;
             let heard = self.heard.clone();
             let hear = move |response: &Result<AppendResponse, LinkError>| {
                 if let Ok(response) = response {
@@ -224,13 +241,13 @@ impl<RT: AsyncRuntime, K: PeerLink> NetStreamAppend<TypeConfig<RT>> for Network<
     }
 }
 
-impl<RT: AsyncRuntime, K: PeerLink> NetVote<TypeConfig<RT>> for Network<RT, K> {
+impl<RT: AsyncRuntime, P: Peers> NetVote<TypeConfig<RT>> for Network<RT, P> {
     async fn vote(
         &mut self,
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link.vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
+        let response = self.link().vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
         self.handle_vote_response(response)
     }
 
@@ -239,18 +256,18 @@ impl<RT: AsyncRuntime, K: PeerLink> NetVote<TypeConfig<RT>> for Network<RT, K> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link.pre_vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
+        let response = self.link().pre_vote(wire::vote_request_to_wire(&rpc), option.soft_ttl()).await;
         self.handle_vote_response(response)
     }
 }
 
-impl<RT: AsyncRuntime, K: PeerLink> NetTransferLeader<TypeConfig<RT>> for Network<RT, K> {
+impl<RT: AsyncRuntime, P: Peers> NetTransferLeader<TypeConfig<RT>> for Network<RT, P> {
     async fn transfer_leader(
         &mut self,
         req: TransferLeaderRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link.transfer_leader(wire::transfer_to_wire(&req), option.soft_ttl()).await.map_err(rpc_error)?;
+        let response = self.link().transfer_leader(wire::transfer_to_wire(&req), option.soft_ttl()).await.map_err(rpc_error)?;
         if response.accepted {
             return Ok(Ok(()));
         }
@@ -259,13 +276,13 @@ impl<RT: AsyncRuntime, K: PeerLink> NetTransferLeader<TypeConfig<RT>> for Networ
     }
 }
 
-impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, K> {
-    type SnapshotData = K::Snapshot;
+impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> {
+    type SnapshotData = <P::Link as PeerLink>::Snapshot;
 
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: Snapshot<K::Snapshot>,
+        snapshot: Snapshot<Self::SnapshotData>,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
@@ -275,7 +292,8 @@ impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, 
             return Err(rpc_error::<RT>(withheld).into());
         }
         tracing::info!(event = "snapshot_sending", to = self.target, snapshot = %snapshot.meta, "sending a snapshot");
-        let sending = self.link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, option.hard_ttl());
+        let link = self.link().clone();
+        let sending = link.install_snapshot(wire::vote_to_wire(&vote), snapshot.snapshot, option.hard_ttl());
         let response = match TypeConfig::<RT>::select2(cancel, sending).await {
             Select2::First(closed) => return Err(StreamingError::Closed(closed)),
             Select2::Second(response) => response,
@@ -292,7 +310,7 @@ impl<RT: AsyncRuntime, K: PeerLink> NetSnapshot<TypeConfig<RT>> for Network<RT, 
     }
 }
 
-impl<RT: AsyncRuntime, K: PeerLink> NetBackoff<TypeConfig<RT>> for Network<RT, K> {
+impl<RT: AsyncRuntime, P: Peers> NetBackoff<TypeConfig<RT>> for Network<RT, P> {
     fn backoff(&self) -> Option<Backoff> {
         Some(Backoff::new(std::iter::repeat(limits::PEER_BACKOFF)))
     }

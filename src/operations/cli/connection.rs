@@ -219,8 +219,8 @@ fn is_init_refusal(status: &Status) -> bool {
 }
 
 /// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
-const MEMBERSHIP_REFUSALS: [&str; 5] =
-    ["CHANGE_IN_PROGRESS", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
+const MEMBERSHIP_REFUSALS: [&str; 6] =
+    ["CHANGE_IN_PROGRESS", "MEMBER_RUNNING", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
 
 /// Whether the refusal is transient, so that an earlier attempt still in flight may yet succeed.
 fn is_transient_refusal(status: &Status) -> bool {
@@ -278,6 +278,8 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
         }
         ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "watch it catch up with `stampede member list`, then retry"),
         ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "restore the unreachable members first: see `stampede member list`"),
+        ("ADDRESS_IN_USE", _) => (Code::RefusedForSafety, "choose another address: see `stampede member list`"),
+        ("MEMBER_RUNNING", _) => (Code::RefusedForSafety, "stop that node, then repeat this command"),
         ("LEDGERS_DISAGREE", _) => (Code::RefusedForSafety, "follow the runbook of the alert StampedeLedgersDisagree"),
         ("LEVEL_UNSUPPORTED" | "LEVEL_TOO_LOW", _) => (Code::RefusedForSafety, "see `stampede upgrade status`"),
         ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer stamps"),

@@ -153,7 +153,7 @@ enum Command {
     Drain(drain::NodeArg),
     /// Return a drained node to service; a restart does the same
     Undrain(drain::NodeArg),
-    /// List, add, promote, remove and replace members
+    /// List, add, promote, remove, replace and move members
     #[command(subcommand)]
     Member(member::MemberCommand),
     /// Show and raise the feature level, which ends a rolling upgrade

@@ -76,6 +76,15 @@ pub(crate) fn addresses(list: &str) -> Vec<String> {
     parts.map(address).filter(|address| !address.is_empty()).map(str::to_owned).collect()
 }
 
+/// `host:port`; the host may be a name, which is looked up at each connection.
+pub(crate) fn host_port(text: &str) -> Result<String, String> {
+    let address = address(text);
+    let is_host = |host: &str| !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
+    let is_good =
+        address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|p| p != 0));
+    if is_good { Ok(address.to_owned()) } else { Err(format!("expected host:port, found {text:?}")) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -145,7 +145,7 @@ impl Kind {
             Self::Name { .. } => Value::Text(text.to_owned()),
             Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
-            Self::OptionalAddress => Value::Text(host_port(text)?),
+            Self::OptionalAddress => Value::Text(input::host_port(text)?),
             Self::BackupTarget if text.is_empty() => Value::Text(String::new()),
             Self::BackupTarget => Value::Text(text.parse::<Location>()?.to_string()),
             Self::Members => {
@@ -245,19 +245,10 @@ fn read_members(value: &toml::Value) -> Result<Value, String> {
     let mut members = Vec::<MemberAddresses>::deserialize(value.clone()).map_err(|error| error.message().to_owned())?;
     for MemberAddresses { id, client, peer, admin, dial } in &mut members {
         for address in [client, peer].into_iter().chain(admin).chain(dial) {
-            *address = host_port(address).map_err(|problem| format!("member {id}: {problem}"))?;
+            *address = input::host_port(address).map_err(|problem| format!("member {id}: {problem}"))?;
         }
     }
     Ok(Value::Members(members))
-}
-
-/// `host:port`; the host may be a name, which is looked up at each connection.
-fn host_port(text: &str) -> Result<String, String> {
-    let address = input::address(text);
-    let is_host = |host: &str| !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
-    let is_good =
-        address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|p| p != 0));
-    if is_good { Ok(address.to_owned()) } else { Err(format!("expected host:port, found {text:?}")) }
 }
 
 fn describe_toml(value: &toml::Value) -> String {

@@ -126,7 +126,7 @@ async fn open(path: &Path, node_id: u64, cluster: Option<(String, String)>) -> R
 
 /// Returns this node's addresses from `cluster.members` if it is listed there, and otherwise the
 /// advertised ones.
-fn advertised_addresses(config: &Config) -> Result<AdvertisedAddresses, Failure> {
+pub(super) fn advertised_addresses(config: &Config) -> Result<AdvertisedAddresses, Failure> {
     if let Some(me) = config.cluster.members.iter().find(|member| member.id == config.node.id) {
         return Ok(AdvertisedAddresses { peer: me.peer.clone(), client: me.client.clone() });
     }

@@ -11,6 +11,7 @@
 //! If a port, consensus or the disk fails, the process exits with a specific code ([`fatal`]). A
 //! supervisor restarts it, and a half-working node would be worse than a stopped one.
 
+pub(super) mod addresses;
 mod backups;
 pub mod fatal;
 mod join;
@@ -42,7 +43,7 @@ use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
 use crate::domain::invariants::contradictions;
 use crate::domain::{KeyCheck, LedgerView as _};
 use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
-use crate::proto::storage::MemberNode;
+use crate::proto::storage::{AddressChange, MemberNode};
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
 use crate::transport::gateways;
@@ -62,6 +63,8 @@ struct RunningNode {
     identity: ClusterIdentity,
     peers: GrpcPeers,
     started: std::time::Instant,
+    /// Addresses that were set offline, and that the log did not supersede before this start.
+    address_change: Option<AddressChange>,
     /// How long a member may be out of contact with the leader before it counts as unreachable.
     contact_timeout: Duration,
 }
@@ -171,8 +174,8 @@ async fn start(config: &Config, join: Option<&str>, key_check: KeyCheck) -> Resu
     );
     let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
     let identity = identity.reached_at(&at.peer).with_serial_key(key_check);
-    let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
-    let named = ConfiguredMembers { members, dial: dial(config) };
+    let address_change = addresses::load(&identity, &ledger.meta()).map_err(|error| fatal::of_storage(&error))?;
+    let named = configured_members(config);
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;
     // A node that joined with a token was checked against the token, and the configured members do
     // not know it.
@@ -184,7 +187,23 @@ async fn start(config: &Config, join: Option<&str>, key_check: KeyCheck) -> Resu
     let node = node.map_err(|error| fatal::of_start(&error))?;
     let (lifecycle, storage_error) = (Arc::default(), watch::Sender::new(None));
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
-    Ok(RunningNode { node, log, data, lifecycle, storage_error, identity, peers, started, contact_timeout: answer_within })
+    Ok(RunningNode {
+        node,
+        log,
+        data,
+        lifecycle,
+        storage_error,
+        identity,
+        peers,
+        started,
+        address_change,
+        contact_timeout: answer_within,
+    })
+}
+
+fn configured_members(config: &Config) -> ConfiguredMembers {
+    let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
+    ConfiguredMembers { members, dial: dial(config) }
 }
 
 /// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a

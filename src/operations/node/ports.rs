@@ -78,6 +78,7 @@ impl Ports {
 
         tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
         tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
+        super::addresses::start(config, running, wait_for(close_outer.subscribe()));
         tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
 
         let mut outer = JoinSet::new();

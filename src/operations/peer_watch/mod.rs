@@ -14,7 +14,7 @@ use tokio::time::sleep;
 
 use self::timing::{Delays, SyncTimes, Window};
 use super::config::Timing;
-use crate::consensus::NodeStatus;
+use crate::consensus::{NodeStatus, Peers as _};
 use crate::limits::{PEER_PROBE_FAILURES_MIN, PEERS_POLL_INTERVAL};
 use crate::proto::admin::Problem;
 use crate::storage::log::LogLatencies;
@@ -76,7 +76,7 @@ impl PeerWatch {
         let me = status.node_id;
         let mut known = std::mem::take(&mut self.peers);
         for member in status.members.iter().filter(|member| member.node_id != me) {
-            let key = (member.node_id, member.peer_address.clone());
+            let key = (member.node_id, self.links.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()));
             let peer = known.remove(&key).unwrap_or_else(|| Peer {
                 probe: self.links.probe(key.0, &key.1),
                 round_trips: Window::default(),

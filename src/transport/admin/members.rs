@@ -9,6 +9,7 @@ use crate::consensus::{MemberChange, MemberError, MemberLevels, MemberPlan, Quor
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::member_service_server::MemberService;
+use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
 use crate::transport::admin::status;
 use crate::transport::errors::{Failure, Reason};
@@ -67,6 +68,26 @@ impl Members {
             promote_lag_entries_max: limits::PROMOTE_LAG_ENTRIES_MAX,
             members: status::members(&now),
         })
+    }
+
+    async fn set_address(
+        &self,
+        request: admin::SetMemberAddressRequest,
+        within: Duration,
+    ) -> Result<admin::SetMemberAddressResponse, Failure> {
+        let (node_id, peer_address, client_address) =
+            (node_id("node_id", request.node_id)?, request.peer_address, request.client_address);
+        if peer_address.is_empty() && client_address.is_empty() {
+            return Err(Failure::invalid("peer_address", "or client_address must be given"));
+        }
+        for (field, address) in [("peer_address", &peer_address), ("client_address", &client_address)] {
+            if !address.is_empty() && !validate::is_host_port(address) {
+                return Err(Failure::invalid(field, format_args!("must be host:port, is {address:?}")));
+            }
+        }
+        let set = self.handler.node().set_address(MemberNode { node_id, peer_address, client_address }, within).await;
+        let (MemberNode { peer_address, client_address, .. }, was_done) = set.map_err(|error| self.failure(error))?;
+        Ok(admin::SetMemberAddressResponse { peer_address, client_address, was_done })
     }
 
     async fn upgrade_status(&self) -> Result<admin::GetUpgradeStatusResponse, Failure> {
@@ -193,6 +214,15 @@ impl MemberService for Members {
             Ok(Response::new(admin::ReplaceMemberResponse { plan }))
         };
         self.calls.replace_member.count(replaced).await
+    }
+
+    async fn set_member_address(
+        &self,
+        request: Request<admin::SetMemberAddressRequest>,
+    ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let set = async { Ok(Response::new(self.set_address(request.into_inner(), within).await?)) };
+        self.calls.set_member_address.count(set).await
     }
 
     async fn get_upgrade_status(

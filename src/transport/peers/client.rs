@@ -100,6 +100,10 @@ impl Peers for GrpcPeers {
         let link = GrpcPeerLink::scaled(&self.identity, node_id, self.dial.address(node_id, peer_address), self.heartbeat);
         GrpcPeerLink { calls: self.figures.of(node_id), ..link }
     }
+
+    fn moved_to(&self, node_id: u64) -> Option<String> {
+        self.identity.addresses().moved_to(node_id)
+    }
 }
 
 /// Link to one peer.

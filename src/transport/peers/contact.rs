@@ -1,19 +1,23 @@
 //! Start-up calls to other nodes: obtaining a node id with a join token, and checking that the data
 //! directory matches the configuration.
 
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
 use tokio::time::sleep;
 use tonic::Status;
 use tonic_types::StatusExt;
 
+use super::addresses::other_address_message;
 use super::client::{DialOverrides, GrpcPeerLink};
 use super::fault::{self, Fault};
-use super::identity::{Ban, ClusterIdentity, disk_copied_message};
+use super::identity::{Ban, ClusterIdentity, IS_THIS_NODE};
 use super::repeats::Repeats;
 use crate::consensus::LinkError;
 use crate::limits;
-use crate::proto::raft::{AdmitRequest, Admitted, JoinToken, admit_response};
-use crate::storage::LedgerMeta;
+use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response};
 use crate::storage::data_dir::NodeIdentity;
+use crate::storage::{AppliedMembership, LedgerMeta};
 use crate::transport::errors::{Effect, Reason};
 
 #[doc(hidden)]
@@ -122,6 +126,9 @@ fn is_permanent(status: &Status) -> bool {
 /// address or already running at this one, and that it does not belong to a different cluster from
 /// the configured members. Call it at start-up, before the first vote.
 ///
+/// A node at a new address passes once a member reports that address as committed. It waits for
+/// that as long as any member responds.
+///
 /// # Errors
 /// Describes the problem and the remedy.
 pub async fn check_disk(
@@ -131,23 +138,70 @@ pub async fn check_disk(
     named: &ConfiguredMembers,
 ) -> Result<(), String> {
     let NodeIdentity { node_id, .. } = identity.data().identity();
-    let members = known.membership.as_ref().and_then(|applied| applied.membership.as_ref());
-    let Some(me) = members.and_then(|members| members.nodes.iter().find(|member| member.node_id == node_id)) else {
-        return Ok(());
-    };
-    if me.peer_address != at {
-        return Err(match named.compare_cluster(identity).await {
-            ClusterMatch::Different(message) => message,
-            ClusterMatch::Same | ClusterMatch::Unknown => disk_copied_message(node_id, &me.peer_address, at),
-        });
+    let Some(me) = known.members().iter().find(|member| member.node_id == node_id) else { return Ok(()) };
+    let expected = identity.addresses().moved_to(node_id).unwrap_or_else(|| me.peer_address.clone());
+    let mut addresses = BTreeSet::from([at]);
+    if expected == at {
+        // They differ after an offline change, which may have been made on a copy.
+        addresses.insert(&me.peer_address);
+        if let Some(applied) = &known.membership {
+            identity.confirm_address(applied);
+        }
+    } else {
+        wait_until_moved(identity, &expected, at, known, named).await?;
     }
-    // This process is not listening yet, so any response at this address is from another process.
-    match GrpcPeerLink::new(identity, node_id, at).identify(limits::PEER_CONNECT_TIMEOUT).await {
-        Err(LinkError::Refused(message)) if message.contains(super::identity::IS_THIS_NODE) => Err(format!(
-            "node {node_id} is already running at {at}: this disk is a copy of its disk, and two nodes with one id could vote \
-             twice"
-        )),
-        _ => Ok(()),
+    for address in addresses {
+        if is_running_at(identity, address).await {
+            return Err(format!(
+                "node {node_id} is already running at {address}: this disk is a copy of its disk, and two nodes with one id \
+                 could vote twice"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Whether a node with this node's id responds. This process is not listening yet, so it would be
+/// another one.
+async fn is_running_at(identity: &ClusterIdentity, address: &str) -> bool {
+    let link = GrpcPeerLink::new(identity, identity.data().identity().node_id, address);
+    matches!(link.identify(limits::PEER_CONNECT_TIMEOUT).await, Err(LinkError::Refused(message)) if message.contains(IS_THIS_NODE))
+}
+
+/// Waits until the members have committed this node's move from `old` to `new`.
+async fn wait_until_moved(
+    identity: &ClusterIdentity,
+    old: &str,
+    new: &str,
+    known: &LedgerMeta,
+    named: &ConfiguredMembers,
+) -> Result<(), String> {
+    if let ClusterMatch::Different(message) = named.compare_cluster(identity).await {
+        return Err(message);
+    }
+    let node_id = identity.data().identity().node_id;
+    let mut repeats = Repeats::default();
+    loop {
+        let memberships = named.survey(identity, known).await.into_iter().filter_map(|member| member.membership);
+        let Some(newest) = memberships.max_by_key(AppliedMembership::index) else {
+            return Err(other_address_message(node_id, old, new));
+        };
+        let is_current = newest.index() >= known.membership_index();
+        if is_current && identity.confirm_address(&newest) {
+            return Ok(());
+        }
+        let recorded = newest.members().iter().find(|member| member.node_id == node_id).map(|me| me.peer_address.as_str());
+        let Some(recorded) = (if is_current { recorded } else { Some(old) }) else {
+            return Err(format!("node {node_id} is no longer a member of its cluster, at {old} or any other address"));
+        };
+        let message = other_address_message(node_id, recorded, new);
+        if is_running_at(identity, recorded).await {
+            return Err(message);
+        }
+        if repeats.is_new(&message) {
+            tracing::warn!(event = "waiting_for_address", "waiting for the cluster to record this address: {message}");
+        }
+        sleep(limits::PEERS_POLL_INTERVAL).await;
     }
 }
 
@@ -181,6 +235,19 @@ impl ConfiguredMembers {
                 ClusterMatch::Unknown => sleep(limits::JOIN_RETRY_DELAY).await,
             }
         }
+    }
+
+    /// Asks the other members about themselves, at their configured and their applied addresses.
+    /// Returns the responses from this node's cluster.
+    pub(crate) async fn survey(&self, identity: &ClusterIdentity, known: &LedgerMeta) -> Vec<IdentifyResponse> {
+        let ours = identity.data().identity();
+        let applied = known.members().iter().map(|member| (member.node_id, member.peer_address.clone()));
+        let others: BTreeSet<(u64, String)> =
+            self.members.iter().cloned().chain(applied).filter(|(node_id, _)| *node_id != ours.node_id).collect();
+        let link =
+            |(node_id, address): (u64, String)| GrpcPeerLink::new(identity, node_id, self.dial.address(node_id, &address));
+        let asked = others.into_iter().map(link).map(|link| async move { link.identify(limits::JOIN_TIMEOUT).await });
+        join_all(asked).await.into_iter().flatten().filter(|member| member.cluster_id == ours.cluster_id).collect()
     }
 
     async fn compare_cluster(&self, identity: &ClusterIdentity) -> ClusterMatch {

@@ -9,10 +9,11 @@ use tonic::Status;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic_types::StatusExt;
 
+use super::addresses::Addresses;
 use super::repeats::Repeats;
 use crate::domain::KeyCheck;
 use crate::storage::data_dir::NodeIdentity;
-use crate::storage::{DataDir, LedgerMeta, StorageError};
+use crate::storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
 use crate::transport::errors::{ERROR_DOMAIN, Failure, Reason};
 
 const CLUSTER_ID: &str = "stampede-cluster-id";
@@ -20,6 +21,7 @@ const CLUSTER_NAME: &str = "stampede-cluster-name";
 const NODE_ID: &str = "stampede-node-id";
 const TO_NODE_ID: &str = "stampede-to-node-id";
 const PEER_ADDRESS: &str = "stampede-peer-address";
+const ADDRESS_INDEX: &str = "stampede-address-index";
 
 /// The identity stored in the data directory. Clones are cheap.
 #[derive(Debug, Clone)]
@@ -29,6 +31,7 @@ pub struct ClusterIdentity {
     members: Arc<[u64]>,
     /// This node's configured peer address, or empty if it is unknown.
     peer_address: Arc<str>,
+    addresses: Arc<Addresses>,
     /// Set when a member has permanently rejected this node.
     banned: watch::Sender<Option<Ban>>,
     /// Refusals that were logged. Peers retry many times a second, so repeats are skipped.
@@ -92,6 +95,8 @@ struct Caller<'a> {
     to_node_id: u64,
     /// Empty if the caller did not send it.
     peer_address: &'a str,
+    /// Log index of a committed membership that records that address, or 0.
+    address_index: u64,
 }
 
 impl ClusterIdentity {
@@ -103,6 +108,7 @@ impl ClusterIdentity {
             data,
             members,
             peer_address,
+            addresses: Arc::default(),
             banned: watch::Sender::new(None),
             logged: Arc::default(),
             serial_key_check: bytes::Bytes::new(),
@@ -156,6 +162,23 @@ impl ClusterIdentity {
         &self.data
     }
 
+    #[must_use]
+    pub fn addresses(&self) -> &Addresses {
+        &self.addresses
+    }
+
+    /// If this committed membership records this node's address, tells peers so from now on, and
+    /// returns true.
+    pub(crate) fn confirm_address(&self, membership: &AppliedMembership) -> bool {
+        let node_id = self.data.identity().node_id;
+        let is_recorded =
+            membership.members().iter().any(|node| node.node_id == node_id && node.peer_address == *self.peer_address);
+        if is_recorded {
+            self.addresses.note_recorded_at(membership.index());
+        }
+        is_recorded
+    }
+
     /// Writes this node's identity into the metadata of a call to node `to`.
     pub(super) fn write_metadata(&self, metadata: &mut MetadataMap, to: u64) {
         let NodeIdentity { node_id, cluster_id, cluster_name, .. } = self.data.identity();
@@ -164,6 +187,7 @@ impl ClusterIdentity {
         put(metadata, TO_NODE_ID, &to.to_string());
         if !self.peer_address.is_empty() {
             put(metadata, PEER_ADDRESS, &self.peer_address);
+            metadata.insert(ADDRESS_INDEX, self.addresses.recorded_at().into());
         }
     }
 
@@ -206,7 +230,8 @@ impl ClusterIdentity {
         let ours = self.data.identity();
         check_caller(&caller, &ours)
             .and_then(|()| if ours.cluster_id.is_empty() { Err(no_cluster_failure(&caller, &ours)) } else { Ok(()) })
-            .and_then(|()| check_membership(&caller, &ours, known))
+            .and_then(|()| check_not_removed(&caller, &ours, known))
+            .and_then(|()| self.addresses.check(caller.node_id, caller.peer_address, caller.address_index, known))
             .inspect_err(|failure| self.log(failure))
     }
 
@@ -259,6 +284,7 @@ impl<'a> Caller<'a> {
             node_id: text(NODE_ID).parse().unwrap_or(0),
             to_node_id: text(TO_NODE_ID).parse().unwrap_or(0),
             peer_address: text(PEER_ADDRESS),
+            address_index: text(ADDRESS_INDEX).parse().unwrap_or(0),
         }
     }
 }
@@ -302,33 +328,16 @@ fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failu
     Err(Failure::new(Reason::PeerRefused, message))
 }
 
-/// Checks that the caller has not been removed, and that it has the address recorded in the log.
-fn check_membership(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
-    let membership = known.membership.as_ref();
-    if known.cluster.was_removed(caller.node_id, membership) {
+/// Checks that the caller has not been removed.
+fn check_not_removed(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
+    if known.cluster.was_removed(caller.node_id, known.membership.as_ref()) {
         let message = format!(
             "node {} was removed from cluster {} ({}), and its id is never reused",
             caller.node_id, ours.cluster_id, ours.cluster_name
         );
         return Err(Failure::new(Reason::MemberRemoved, message));
     }
-    let members = membership.and_then(|applied| applied.membership.as_ref()).map_or(&[][..], |membership| &membership.nodes);
-    let member = members.iter().find(|member| member.node_id == caller.node_id);
-    match member.filter(|member| !caller.peer_address.is_empty() && member.peer_address != caller.peer_address) {
-        None => Ok(()),
-        Some(member) => Err(Failure::new(
-            Reason::DiskCopied,
-            disk_copied_message(caller.node_id, &member.peer_address, caller.peer_address),
-        )),
-    }
-}
-
-/// Error message for a node that is a member at `known` but claims to be at `claimed`.
-pub(super) fn disk_copied_message(node_id: u64, known: &str, claimed: &str) -> String {
-    format!(
-        "node {node_id} is a member at {known}, not at {claimed}, and two nodes with one id could vote twice: if this is node \
-         {node_id}, configure {known} as its peer address again; otherwise this disk is a copy of that node's"
-    )
+    Ok(())
 }
 
 fn no_cluster_failure(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {

@@ -6,6 +6,7 @@
 //! positions would be mistaken for ours. A call meant for another node is refused too, because one
 //! node must not respond for two.
 
+mod addresses;
 pub mod client;
 mod connection;
 pub mod contact;
@@ -17,6 +18,7 @@ mod probe;
 mod repeats;
 pub mod token;
 
+pub use addresses::Addresses;
 pub use client::{DialOverrides, GrpcPeerLink, GrpcPeers};
 pub use fault::{Cause, Fault};
 pub use identity::{Ban, ClusterIdentity};

@@ -57,6 +57,7 @@ fn node_at_a_changed_address_is_told_to_keep_its_data() {
         cluster.start_with(node, &[&members, &format!("listen.peer={address}")]);
         assert_eq!(cluster.wait(node).code(), Some(22));
         let log = cluster.log(node);
+        assert!(log.contains("stampede member set-address --offline"), "{log}");
         assert!(log.contains("next: keep this data directory") && !log.contains("empty"), "{log}");
     }
     restart_all(&mut cluster, &[]);

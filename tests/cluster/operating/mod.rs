@@ -2,6 +2,7 @@
 
 mod addresses;
 mod distance;
+mod moving;
 mod process;
 mod serial_key;
 

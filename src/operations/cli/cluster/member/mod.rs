@@ -1,10 +1,11 @@
-//! `member list|add|promote|remove|replace`: cluster membership.
+//! `member list|add|promote|remove|replace|set-address`: cluster membership.
 //!
 //! The cluster holds all state and every step is idempotent, so an interrupted command can simply
 //! be run again.
 
 mod plan;
 mod replace;
+mod set_address;
 
 use std::time::Duration;
 
@@ -43,6 +44,11 @@ pub(crate) enum MemberCommand {
     /// Waits for the new node to join and catch up, then swaps the two in one membership change. If
     /// the command is interrupted, run it again to resume.
     Replace(replace::ReplaceArgs),
+    /// Change the addresses of one member, or with --offline those of all members
+    ///
+    /// To change a peer address, stop that node first. If the other nodes have no leader without
+    /// it, stop them all, edit their configuration, and run the command with --offline on each.
+    SetAddress(set_address::SetAddressArgs),
 }
 
 #[derive(Debug, Args)]
@@ -76,6 +82,7 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
         MemberCommand::Promote(args) => promote(global, &args).await,
         MemberCommand::Remove(args) => remove(global, &args).await,
         MemberCommand::Replace(args) => replace::run(global, &args).await,
+        MemberCommand::SetAddress(args) => set_address::run(global, args).await,
     }
 }
 

@@ -1,0 +1,101 @@
+//! Address changes on the leader, through openraft's `SetNodes`.
+//!
+//! openraft warns that `SetNodes` can split a cluster if the new address leads to another node,
+//! which then counts as two. Here every call names its recipient, and any other node refuses it.
+//!
+//! That leaves two processes with one id: the member at its old address, and a copy of its disk at
+//! the new one. So the member must be stopped first, and the other voters commit the change. If the
+//! old process returns, only candidates without that entry call it, and they cannot win.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use openraft::type_config::TypeConfigExt;
+use openraft::type_config::alias::InstantOf;
+use openraft::{AsyncRuntime, ChangeMembers};
+
+use super::Node;
+use super::membership::ChangeGuard;
+use crate::consensus::members::{MemberError, MembershipView, with_addresses};
+use crate::consensus::peer_link::{PeerLink, Peers};
+use crate::consensus::types::{LogId, Member, TypeConfig};
+use crate::domain::FeatureLevel;
+use crate::limits;
+use crate::proto::storage::MemberNode;
+use crate::storage::{LedgerStore, LogStore};
+
+/// An address change that is valid and not yet proposed.
+struct AddressPlan {
+    changing: ChangeGuard,
+    facts: MembershipView,
+    at: Option<LogId>,
+    /// The members whose addresses change.
+    moved: BTreeMap<u64, Member>,
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// On the leader: changes one member's addresses; an empty one stays as it is. Returns the
+    /// member's addresses, and whether it already had them.
+    ///
+    /// # Errors
+    /// See [`MemberError`].
+    pub async fn set_address(&self, to: MemberNode, within: Duration) -> Result<(MemberNode, bool), MemberError> {
+        let (deadline, node_id) = (TypeConfig::<RT>::now() + within, to.node_id);
+        let plan = self.plan_addresses(&[to], deadline).await?;
+        // A node of level 0 that lags behind the change would ban the moved node. The plan has
+        // applied all earlier entries, so this level is current.
+        self.level().require(FeatureLevel::ONE)?;
+        let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
+        let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
+        if new.peer_address != old.peer_address {
+            plan.facts.check_can_spare(node_id)?;
+            if self.ask(node_id, &old, FeatureLevel::BASE, limits::LEVEL_SURVEY_TIMEOUT).await.is_some() {
+                return Err(MemberError::Running { node_id, address: old.peer_address });
+            }
+        }
+        self.propose_addresses(plan, deadline).await?;
+        let was_done = new == old;
+        Ok((MemberNode { node_id, peer_address: new.peer_address, client_address: new.client_address }, was_done))
+    }
+
+    /// On the leader: commits the addresses that were set offline, at which the members already
+    /// run. Idempotent.
+    ///
+    /// # Errors
+    /// See [`MemberError`].
+    pub async fn record_addresses(&self, nodes: &[MemberNode], within: Duration) -> Result<(), MemberError> {
+        let deadline = TypeConfig::<RT>::now() + within;
+        self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
+    }
+
+    async fn plan_addresses(
+        &self,
+        changes: &[MemberNode],
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<AddressPlan, MemberError> {
+        let changing = self.begin_change_when_current(deadline).await?;
+        let (facts, at) = self.wait_for_committed_membership(deadline).await?;
+        if facts.is_joint() {
+            // `SetNodes` would complete the unfinished change as a side effect.
+            return Err(MemberError::InProgress("it was left unfinished: `stampede member list` shows it".to_owned()));
+        }
+        let before = self.inner.ledger.meta().members().to_vec();
+        let moved = with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));
+        let entry = |MemberNode { node_id, peer_address, client_address }| (node_id, Member { peer_address, client_address });
+        Ok(AddressPlan { changing, facts, at, moved: moved.map(entry).collect() })
+    }
+
+    async fn propose_addresses(&self, plan: AddressPlan, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
+        if plan.moved.is_empty() {
+            return Ok(());
+        }
+        self.propose_members(plan.changing, ChangeMembers::SetNodes(plan.moved), plan.at, deadline).await
+    }
+}
