@@ -193,18 +193,6 @@ impl MembershipView {
         self.voter_sets.len() > 1
     }
 
-    /// Checks that the voters have a reachable quorum while `node_id` is stopped to be moved.
-    pub(super) fn check_can_spare(&self, node_id: u64) -> Result<(), MemberError> {
-        let mut quorum = self.quorum(&self.voters());
-        quorum.heard.retain(|heard| *heard != node_id);
-        if quorum.holds() {
-            return Ok(());
-        }
-        Err(MemberError::QuorumAtRisk(format!(
-            "moving node {node_id} leaves {quorum} (`stampede member set-address --offline` needs no quorum)"
-        )))
-    }
-
     pub(super) fn plan(&self, change: MemberChange) -> Result<MemberPlan, MemberError> {
         let before = self.voter_sets.first().cloned().unwrap_or_default();
         let mut after = self.voters();

@@ -16,18 +16,16 @@ use openraft::{AsyncRuntime, ChangeMembers};
 
 use super::Node;
 use super::membership::ChangeGuard;
-use crate::consensus::members::{MemberError, MembershipView, with_addresses};
+use crate::consensus::members::{MemberError, Quorum, with_addresses};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::{LogId, Member, TypeConfig};
 use crate::domain::FeatureLevel;
-use crate::limits;
 use crate::proto::storage::MemberNode;
 use crate::storage::{LedgerStore, LogStore};
 
 /// An address change that is valid and not yet proposed.
 struct AddressPlan {
     changing: ChangeGuard,
-    facts: MembershipView,
     at: Option<LogId>,
     /// The members whose addresses change.
     moved: BTreeMap<u64, Member>,
@@ -55,10 +53,7 @@ where
         let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
         let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
         if new.peer_address != old.peer_address {
-            plan.facts.check_can_spare(node_id)?;
-            if self.ask(node_id, &old, FeatureLevel::BASE, limits::LEVEL_SURVEY_TIMEOUT).await.is_some() {
-                return Err(MemberError::Running { node_id, address: old.peer_address });
-            }
+            self.check_stopped_and_spare(node_id, &old).await?;
         }
         self.propose_addresses(plan, deadline).await?;
         let was_done = new == old;
@@ -75,6 +70,25 @@ where
         self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
     }
 
+    /// Checks that the other voters are a quorum, and that the member has stopped. It asks them
+    /// all, because heartbeats would count a node that died a moment ago.
+    async fn check_stopped_and_spare(&self, node_id: u64, member: &Member) -> Result<(), MemberError> {
+        let members = self.survey_levels().await.members;
+        let voters = members.iter().filter(|asked| asked.voter);
+        let others = voters.clone().filter(|asked| asked.levels.is_some() && asked.node_id != node_id);
+        let left =
+            Quorum { voters: voters.map(|voter| voter.node_id).collect(), heard: others.map(|voter| voter.node_id).collect() };
+        if !left.holds() {
+            return Err(MemberError::QuorumAtRisk(format!(
+                "moving node {node_id} leaves {left} (`stampede member set-address --offline` needs no quorum)"
+            )));
+        }
+        if members.iter().any(|asked| asked.node_id == node_id && asked.levels.is_some()) {
+            return Err(MemberError::Running { node_id, address: member.peer_address.clone() });
+        }
+        Ok(())
+    }
+
     async fn plan_addresses(
         &self,
         changes: &[MemberNode],
@@ -89,7 +103,7 @@ where
         let before = self.inner.ledger.meta().members().to_vec();
         let moved = with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));
         let entry = |MemberNode { node_id, peer_address, client_address }| (node_id, Member { peer_address, client_address });
-        Ok(AddressPlan { changing, facts, at, moved: moved.map(entry).collect() })
+        Ok(AddressPlan { changing, at, moved: moved.map(entry).collect() })
     }
 
     async fn propose_addresses(&self, plan: AddressPlan, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {

@@ -167,13 +167,7 @@ where
         LevelSurvey { members: join_all(membership.nodes.into_iter().map(ask)).await }
     }
 
-    pub(super) async fn ask(
-        &self,
-        node_id: u64,
-        member: &Member,
-        pledge: FeatureLevel,
-        within: Duration,
-    ) -> Option<NodeLevels> {
+    async fn ask(&self, node_id: u64, member: &Member, pledge: FeatureLevel, within: Duration) -> Option<NodeLevels> {
         let request = LevelRequest { pledge: pledge.0 };
         let response = if node_id == self.inner.settings.node_id {
             TypeConfig::<RT>::timeout(within, self.on_level(request)).await.ok()?.ok()

@@ -1,7 +1,7 @@
 //! Tests of `member set-address`, online and offline.
 
 use std::ffi::OsStr;
-use std::process::Output;
+use std::process::{Command, Output};
 
 use serde_json::Value;
 
@@ -123,6 +123,27 @@ fn disk_left_at_the_old_address_is_refused() {
 }
 
 #[test]
+fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
+    let mut cluster = Cluster::running();
+    cluster.kill(1);
+    let copy = cluster.add();
+    assert!(Command::new("cp").arg("-r").args([cluster.data_dir(1), cluster.data_dir(copy)]).status().unwrap().success());
+    cluster.start(1);
+    cluster.until_started(1);
+    let members = format!(
+        "cluster.members=[{{ id = 2, client = '{}', peer = '{}' }}]",
+        cluster.client_address(2),
+        cluster.peer_address(2)
+    );
+    assert_refused(&try_offline(&cluster, copy, &[]), 9, "but it advertises");
+    let set = try_offline(&cluster, copy, &[&members]);
+    assert!(set.status.success() && stderr(&set).contains("node 3 keeps its addresses"), "{}", stderr(&set));
+    cluster.start(copy);
+    assert_eq!(cluster.wait(copy).code(), Some(22));
+    assert!(cluster.log(copy).contains(&format!("already running at {}", cluster.peer_address(1))), "{}", cluster.log(copy));
+}
+
+#[test]
 fn all_nodes_move_offline_and_continue_the_serials() {
     let mut cluster = Cluster::running();
     let short = followers(&cluster)[0];
@@ -202,9 +223,6 @@ fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     let nodes = followers(&cluster);
     let (down, needed) = (nodes[0], nodes[1]);
     cluster.kill(down);
-    until("the leader misses it", || {
-        cluster.json(None, &["member", "list"]).as_array().unwrap().iter().any(|row| row["reachable"] == false)
-    });
     assert_refused(&set(&cluster, &[&needed.to_string(), "--peer", &free]), 5, "QUORUM_AT_RISK");
     assert_refused(&try_offline(&cluster, down, &[&format!("node.id={needed}")]), 5, &format!("belongs to node {down}"));
     let clash = format!("cluster.members=[{{ id = {down}, client = '{free}', peer = '{}' }}]", cluster.peer_address(needed));
