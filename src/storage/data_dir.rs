@@ -6,6 +6,7 @@
 //!             and synced before the node's first vote
 //! JOINER      a joining node's own identifier, until it has an id and a cluster
 //! RESTORING   present until a restore is complete; no node starts on the directory meanwhile
+//! ADDRESSES   member addresses that were set offline, until the log has them
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/
