@@ -1,8 +1,8 @@
 //! The serial rule of a restore: no number that the lost history may have issued is issued again.
 //!
 //! Nothing that survives a disaster shows how far the lost history went. So each series is sealed,
-//! unless the operator knows a *floor*: a number above all that were issued. Records that survive but
-//! are not kept can prove a floor wrong, never right.
+//! unless the operator knows a *floor*: a number above all that were issued. Records that survive
+//! but are not kept can prove a floor wrong, never right.
 
 use std::collections::BTreeMap;
 

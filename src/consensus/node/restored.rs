@@ -2,8 +2,8 @@
 //!
 //! A restore writes one node's data directory, with the new cluster's members and a vote for no
 //! node. The other members start empty. That node holds no election until `init` has bound them all
-//! to the cluster, because an empty node cannot safely be bound once there is a leader. It then wins
-//! its first election, and sends them its snapshot.
+//! to the cluster, because an empty node cannot safely be bound once there is a leader. It then
+//! wins its first election, and sends them its snapshot.
 
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;

@@ -1,5 +1,5 @@
-//! `RecordRestore`: marks where a restored cluster leaves the old history. From then on a new series
-//! needs a floor, because the lost history may have opened it too.
+//! `RecordRestore`: marks where a restored cluster leaves the old history. From then on a new
+//! series needs a floor, because the lost history may have opened it too.
 
 use super::Step;
 use crate::domain::decision::{Change, Decision, Outcome};

@@ -21,8 +21,8 @@ pub struct Source<'a> {
 /// Writes the data directory of `node`. Blocks the thread for a time proportional to the history.
 ///
 /// # Errors
-/// The source is damaged or has another serial key, a floor is wrong, or the directory is not empty.
-/// Nothing is left behind.
+/// The source is damaged or has another serial key, a floor is wrong, or the directory is not
+/// empty. Nothing is left behind.
 pub async fn restore(
     source: &Source<'_>,
     node: &NewNode,

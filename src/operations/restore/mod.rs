@@ -1,8 +1,8 @@
 //! Disaster recovery: a new cluster from a backup, or from the survivors of a lost majority.
 //!
-//! Both sources are sequences of audit records. They are replayed into the data directory of one new
-//! node, which verifies them, and the serial rule of [`crate::domain::restore`] is appended. The
-//! source is never changed. `docs/disaster-recovery.md` has the procedure.
+//! Both sources are sequences of audit records. They are replayed into the data directory of one
+//! new node, which verifies them, and the serial rule of [`crate::domain::restore`] is appended.
+//! The source is never changed. `docs/disaster-recovery.md` has the procedure.
 
 pub mod from_backup;
 mod rebuild;

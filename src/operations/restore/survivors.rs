@@ -1,7 +1,7 @@
 //! Recovery from the data directories that survive a lost majority.
 //!
-//! Only entries that a survivor knows to be committed are kept. A later leader may have replaced any
-//! other, and given its serial numbers to different orders.
+//! Only entries that a survivor knows to be committed are kept. A later leader may have replaced
+//! any other, and given its serial numbers to different orders.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -113,11 +113,12 @@ impl Survivors {
         Loss::new(&best.identity.cluster_id, best.committed.clone(), &self.later_records()?, floors)
     }
 
-    /// Writes the data directory of `node`. Blocks the thread for a time proportional to the history.
+    /// Writes the data directory of `node`. Blocks the thread for a time proportional to the
+    /// history.
     ///
     /// # Errors
-    /// As [`Self::plan`], or the history is damaged, `node` has another serial key, or its directory
-    /// is not empty. Nothing is left behind.
+    /// As [`Self::plan`], or the history is damaged, `node` has another serial key, or its
+    /// directory is not empty. Nothing is left behind.
     pub async fn recover(&self, node: &NewNode, floors: &Floors, observer: &dyn Observer) -> Result<Restored, Failure> {
         let (best, plan) = (self.best(), self.plan(floors)?);
         if plan.kept.series.values().any(|series| series.key_check != node.key_check) {

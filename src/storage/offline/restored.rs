@@ -1,8 +1,8 @@
 //! Data directory that a restore is writing.
 //!
-//! `RESTORING` is created before anything else and removed after everything else, and no node starts
-//! while it exists. So a restore that is killed leaves nothing that could be used, and the next one
-//! starts over. One that fails removes what it wrote.
+//! `RESTORING` is created before anything else and removed after everything else, and no node
+//! starts while it exists. So a restore that is killed leaves nothing that could be used, and the
+//! next one starts over. One that fails removes what it wrote.
 
 use std::fs;
 use std::path::{Path, PathBuf};

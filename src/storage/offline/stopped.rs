@@ -1,8 +1,8 @@
 //! History in the data directory of a stopped node, as one sequence of audit records.
 //!
 //! The ledger has the records of the applied entries. Those of the later entries in the log are
-//! computed in memory, so the ledger does not advance. The stores are opened as a starting node opens
-//! them, which replays their write-ahead logs.
+//! computed in memory, so the ledger does not advance. The stores are opened as a starting node
+//! opens them, which replays their write-ahead logs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -88,8 +88,9 @@ impl StoppedNode {
         self.ledger.meta().applied.map_or(0, |applied| applied.index + 1)
     }
 
-    /// Returns consecutive audit records from log index `from`, or none beyond [`Self::last_index`].
-    /// Those after [`Self::committed`] show what their entries would have done.
+    /// Returns consecutive audit records from log index `from`, or none beyond
+    /// [`Self::last_index`]. Those after [`Self::committed`] show what their entries would have
+    /// done.
     ///
     /// # Errors
     /// A record is unreadable or missing.

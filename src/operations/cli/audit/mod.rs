@@ -31,8 +31,8 @@ pub(super) enum AuditCommand {
         /// that does not start at 0
         #[arg(long, value_name = "LOG_INDEX", default_value_t = 0)]
         from: u64,
-        /// Read the data directory of a stopped node instead of asking the cluster; the export ends at
-        /// the last entry that the node knows to be committed
+        /// Read the data directory of a stopped node instead of asking the cluster; the export ends
+        /// at the last entry that the node knows to be committed
         #[arg(long, value_name = "DIR")]
         data_dir: Option<PathBuf>,
     },

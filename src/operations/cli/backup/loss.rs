@@ -12,8 +12,8 @@ use crate::operations::restore::{Floors, Loss, Restored};
 
 #[derive(Debug, Args)]
 pub(super) struct FloorArgs {
-    /// Keep selling a series from this number instead of sealing it; may be repeated. The number must
-    /// be above every one that the old cluster issued, or a serial is sold twice
+    /// Keep selling a series from this number instead of sealing it; may be repeated. The number
+    /// must be above every one that the old cluster issued, or a serial is sold twice
     #[arg(long = "floor", value_name = "SERIES=NUMBER", value_parser = parse_floor)]
     floors: Vec<(SeriesCode, u64)>,
 }

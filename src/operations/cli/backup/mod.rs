@@ -43,9 +43,9 @@ pub(super) enum BackupCommand {
     Prune(PruneArgs),
     /// Make the first data directory of a new cluster from a backup and the archived records
     ///
-    /// Run it for one node, with that node's configuration. Then start all members, and run `stampede
-    /// init` on that node. Writes after the restore point are lost, so every series is sealed unless
-    /// it has a --floor. If the command is interrupted, run it again.
+    /// Run it for one node, with that node's configuration. Then start all members, and run
+    /// `stampede init` on that node. Writes after the restore point are lost, so every series is
+    /// sealed unless it has a --floor. If the command is interrupted, run it again.
     Restore(restore::RestoreArgs),
 }
 

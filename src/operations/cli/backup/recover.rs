@@ -19,9 +19,9 @@ pub(in crate::operations::cli) enum RecoverCommand {
     Plan(SourceArgs),
     /// Make the first data directory of a new cluster from the survivor that knows the most
     ///
-    /// Run it for one node, with that node's configuration; its data directory must be empty, so move
-    /// the old one aside. Then start all members, and run `stampede init` on that node. Every series
-    /// is sealed unless it has a --floor. If the command is interrupted, run it again.
+    /// Run it for one node, with that node's configuration; its data directory must be empty, so
+    /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
+    /// series is sealed unless it has a --floor. If the command is interrupted, run it again.
     Apply(ApplyArgs),
 }
 
