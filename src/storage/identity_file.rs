@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 use prost::Message;
 
+use super::StorageError;
 use super::codec::corrupt;
 use super::files::{io, read_file, replace_file, sync_dir};
 use super::format::{format_of, level_of};
-use super::{DataDir, StorageError};
 use crate::domain::FeatureLevel;
 use crate::proto::storage::{AddressChange, NodeIdentity};
 
@@ -61,30 +61,30 @@ impl IdentityFile {
     }
 }
 
-impl DataDir {
-    /// Returns the addresses that were set offline for the directory's present cluster.
+impl AddressChange {
+    /// Returns the addresses that were set offline in the data directory `dir`, for this cluster.
     ///
     /// # Errors
     /// The file is unreadable or corrupt.
-    pub fn address_change(&self) -> Result<Option<AddressChange>, StorageError> {
-        let path = self.path().join(ADDRESSES);
+    pub fn load(dir: &Path, cluster_id: &str) -> Result<Option<Self>, StorageError> {
+        let path = dir.join(ADDRESSES);
         let Some(bytes) = read_file(&path)? else { return Ok(None) };
-        let change = AddressChange::decode(bytes.as_slice()).map_err(|error| corrupt(&path.display().to_string(), error))?;
-        Ok((change.cluster_id == self.identity().cluster_id).then_some(change))
+        let change = Self::decode(bytes.as_slice()).map_err(|error| corrupt(&path.display().to_string(), error))?;
+        Ok((change.cluster_id == cluster_id).then_some(change))
     }
 
     /// Replaces the addresses that were set offline, and syncs them. Blocks.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn save_address_change(&self, change: &AddressChange) -> Result<(), StorageError> {
-        replace_file(self.path(), ADDRESSES, &change.encode_to_vec(), || ())
+    pub fn save(&self, dir: &Path) -> Result<(), StorageError> {
+        replace_file(dir, ADDRESSES, &self.encode_to_vec(), || ())
     }
 
     /// # Errors
     /// The file does not exist or cannot be removed.
-    pub fn remove_address_change(&self) -> Result<(), StorageError> {
-        std::fs::remove_file(self.path().join(ADDRESSES)).map_err(io("remove ADDRESSES"))?;
-        sync_dir(self.path())
+    pub fn remove(dir: &Path) -> Result<(), StorageError> {
+        std::fs::remove_file(dir.join(ADDRESSES)).map_err(io("remove ADDRESSES"))?;
+        sync_dir(dir)
     }
 }

@@ -263,7 +263,13 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     let told = if fields.is_empty() { status.message().to_owned() } else { fields.join("; ") };
     let message =
         if reason.is_empty() { format!("{}: {told}", call.action) } else { format!("{}: {told} ({reason})", call.action) };
-    let (code, next) = match (reason.as_str(), status.code()) {
+    let (code, next) = advice(&reason, status.code());
+    Failure::new(code, message, next)
+}
+
+/// Returns the exit code and the next step for a refusal.
+fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
+    match (reason, status) {
         (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "the cluster already exists: see `stampede status`"),
         (MEMBERS_INVALID, _) => {
             (Code::Failed, "nothing was changed: retry when every member is running and correctly configured")
@@ -321,8 +327,7 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
         (_, GrpcCode::NotFound) => (Code::NotFound, "check the id"),
         (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct that value; --help shows what is accepted"),
         _ => (Code::Failed, "nothing was changed; see `stampede status`"),
-    };
-    Failure::new(code, message, next)
+    }
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ pub(crate) fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
         after.iter().map(|member| member.node_id).filter(|id| nodes.iter().all(|node| node.node_id != *id)).collect();
     let change =
         AddressChange { cluster_id: found.cluster_id, nodes, base_index: known.membership_index(), superseded_index: None };
-    data.save_address_change(&change).map_err(failure)?;
+    change.save(data.path()).map_err(failure)?;
     Ok(OfflineChange { before: known.members().to_vec(), after, unlisted })
 }
 
@@ -80,9 +80,10 @@ fn configured_addresses(config: &Config, node_id: u64) -> Result<Vec<MemberNode>
 /// Puts the addresses that were set offline in force and returns them, or removes them if the
 /// applied membership supersedes them.
 pub(super) fn load(identity: &ClusterIdentity, known: &LedgerMeta) -> Result<Option<AddressChange>, StorageError> {
-    let Some(change) = identity.data().address_change()? else { return Ok(None) };
+    let data = identity.data();
+    let Some(change) = AddressChange::load(data.path(), &data.identity().cluster_id)? else { return Ok(None) };
     if change.superseded_index.is_some_and(|index| known.membership_index() >= index) {
-        identity.data().remove_address_change()?;
+        AddressChange::remove(data.path())?;
         return Ok(None);
     }
     tracing::info!(event = "addresses_overridden", "using the addresses that were set offline until the log has them");
@@ -141,7 +142,7 @@ async fn wait_until_superseded(
 async fn retire(change: AddressChange, known: &LedgerMeta, identity: &ClusterIdentity) -> Result<(), StorageError> {
     let (data, index) = (identity.data().clone(), known.membership_index());
     let superseded = AddressChange { superseded_index: Some(index), ..change };
-    let saved = tokio::task::spawn_blocking(move || data.save_address_change(&superseded)).await;
+    let saved = tokio::task::spawn_blocking(move || superseded.save(data.path())).await;
     saved.map_err(|error| StorageError::Io { operation: "save the addresses", cause: error.to_string() })??;
     if let Some(applied) = &known.membership {
         identity.confirm_address(applied);

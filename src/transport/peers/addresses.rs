@@ -1,4 +1,4 @@
-//! What a node knows about addresses beyond its applied membership, and the check of a caller's.
+//! Addresses that are newer than the applied membership, and the check of a caller's address.
 //!
 //! A caller at an address that the log does not record may run on a copy of a member's disk, so it
 //! is refused. Two things can be newer than the applied log: a membership that the caller has seen
