@@ -1,7 +1,12 @@
 //! Generates the drill's own client from the published protocol files; nothing of the stampede library is linked.
 
-/// The client, admin and drill protocols. The drill does not use the peer or storage protocols.
-const FILES: [&str; 3] = ["stampede/v1/issuance.proto", "stampede/admin/v1/admin.proto", "stampede/drill/v1/drill.proto"];
+/// The client, admin and drill protocols, and the storage format, in which audit records are exported.
+const FILES: [&str; 4] = [
+    "stampede/v1/issuance.proto",
+    "stampede/admin/v1/admin.proto",
+    "stampede/drill/v1/drill.proto",
+    "stampede/storage/v1/storage.proto",
+];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=../proto");

@@ -283,3 +283,11 @@ pub const CONCURRENT_SCRAPES_MAX: usize = 8;
 pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
 /// Delay after a failure to accept a scraper's connection.
 pub const SCRAPE_ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Time from the end of the old cluster until the new one may start. The checker tells their
+/// responses apart by time, so all responses of the old one must have been recorded by then.
+pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
+/// Timeout of a command that backs up, restores or forms a cluster.
+pub const RESTORE_COMMAND_DEADLINE: Duration = Duration::from_secs(120);
+/// Lost issues whose serials are verified after a restore.
+pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;

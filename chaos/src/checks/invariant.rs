@@ -60,8 +60,8 @@ invariants! {
 
     SerialAccounting, "V4", "serials add up: capacity = issued + voided + reserved + free",
     "In every final scan, the counts of a series equal the sums over its orders and do not exceed \
-     its capacity. Serials are allocated from the first number without a gap, and only issued and \
-     voided orders have them.";
+     its capacity. Serials are allocated consecutively from the first number, skipping only the \
+     gaps of a restore, and only issued and voided orders have them.";
 
     IssuedOrRefunded, "V5", "a payment has issued stamps or a refund, never both",
     "A payment keeps its outcome and either pays for an issued order or has a refund, which is the \
@@ -157,6 +157,12 @@ invariants! {
     "With the bound `memory`, a node's resident memory never exceeds it. With the bound `growth`, \
      its memory, file descriptors, log size and ledger size per order grow by at most that share \
      from the second to the last third of the fault phase.";
+
+    Restore, "V24", "a restore loses only what it announced, and reissues no serial",
+    "The restored ledger is the old history through the announced index, which is at least what the \
+     backup or a survivor had. Its gaps are as announced and as ordered, and contain every lost \
+     serial. No serial belongs to two orders across both histories, a lost serial verifies as in a \
+     gap, and a watcher's cursor from the lost history is refused.";
 }
 
 impl Invariant {
@@ -184,12 +190,12 @@ mod tests {
     }
 
     #[test]
-    fn ids_are_v1_to_v23_in_order() {
-        assert_eq!(Invariant::ALL.len(), 23);
+    fn ids_are_v1_to_v24_in_order() {
+        assert_eq!(Invariant::ALL.len(), 24);
         for (number, invariant) in (1..).zip(Invariant::ALL) {
             assert_eq!(Invariant::from_id(&format!("V{number}")), Some(*invariant));
         }
-        assert_eq!(["V0", "V24", "v1", ""].map(Invariant::from_id), [None; 4]);
+        assert_eq!(["V0", "V25", "v1", ""].map(Invariant::from_id), [None; 4]);
     }
 
     #[test]

@@ -17,7 +17,7 @@
 //!
 //! | module | subject | invariants |
 //! |---|---|---|
-//! | [`ledger`] | durability, serials, money, expiry | V1 to V7, V18 |
+//! | [`ledger`] | durability, serials, money, expiry, restores | V1 to V7, V18, V24 |
 //! | [`consistency`] | idempotence, effects, linearizability | V8 to V12, V17 |
 //! | [`replication`] | replica agreement, Raft safety, disk faults | V13, V16, V19 |
 //! | [`liveness`] | recovery, overload, resource use | V14, V15, V22, V23 |
@@ -53,6 +53,7 @@ use ledger::accounting::serial_accounting;
 use ledger::durability::replicas_match_log;
 use ledger::issued_or_refunded::no_policy_twice;
 use ledger::money::money_adds_up;
+use ledger::restore::loss_is_as_announced;
 use ledger::serials::claims_do_not_overlap;
 use liveness::overload::overload_is_shed_in_order;
 use liveness::recovery::bounded_recovery;
@@ -94,6 +95,7 @@ pub fn check_all(
 
 /// Runs the checks that span all calls, all replicas or the totals of all shards.
 fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged], shards: &mut ShardResults) -> Vec<Finding> {
+    let restore = loss_is_as_announced(evidence, replay, &shards.claims);
     let mut findings = vec![
         replicas_match_log(evidence, replay),
         claims_do_not_overlap(std::mem::take(&mut shards.claims)),
@@ -113,6 +115,7 @@ fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged]
     ];
     findings.extend(nothing_grows(evidence));
     findings.extend(memory_is_bounded(evidence));
+    findings.extend(restore);
     findings
 }
 

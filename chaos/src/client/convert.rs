@@ -182,6 +182,7 @@ pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
     let answer = match response.status() {
         v1::SerialStatus::Forged => Some(ReadAnswer::SerialForged),
         v1::SerialStatus::Unknown => Some(ReadAnswer::SerialUnknown),
+        v1::SerialStatus::Gap => Some(ReadAnswer::SerialInGap),
         v1::SerialStatus::Issued => holder().map(|order| ReadAnswer::SerialIssued { order, issued_at_ms }),
         v1::SerialStatus::Stamped => {
             holder().map(|order| ReadAnswer::SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches })

@@ -152,6 +152,7 @@ struct NodeClient {
 macro_rules! of_operators {
     () => {
         Request::OpenSeries { .. }
+            | Request::OpenSeriesWithFloor { .. }
             | Request::SettleRefund { .. }
             | Request::SetPolicy { .. }
             | Request::GetPolicy

@@ -7,7 +7,6 @@ use tonic::transport::Channel;
 use super::call;
 use super::convert::{self, or_unknown, read, written};
 use crate::history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
-use crate::model::series_text;
 use crate::proto::admin;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 
@@ -18,9 +17,8 @@ pub(super) async fn call_admin(
 ) -> Outcome {
     let is_read = !request.is_write();
     match request {
-        Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
-            let series_code = series_text(series);
-            let open = admin::OpenSeriesRequest { series_code, first_number, capacity, face_value_idr, payment_window_ms };
+        Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. } => {
+            let open = wire::open_series_request(&request).expect("matched above");
             call!(client, open_series, open, is_read, deadline, series_opened)
         }
         Request::SettleRefund { payment, amount_idr, reference } => {

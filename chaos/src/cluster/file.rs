@@ -147,6 +147,7 @@ impl ClusterFile {
                 silent.unwrap_or_default()
             );
         }
+        ensure!(scenario.disaster.is_none(), "a disaster is supported only on nodes that the tool starts itself");
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }
 

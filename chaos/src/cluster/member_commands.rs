@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
+use std::time::Duration;
 
 use anyhow::Context;
 use serde::Deserialize;
@@ -60,32 +61,42 @@ impl MemberCommands {
     /// Runs a `member` subcommand, and returns its output.
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
         let shown = format!("stampede member {}", arguments.join(" "));
-        let child = Command::new(&self.program)
-            .arg("member")
-            .args(arguments)
-            .args(["--output", "json", "--admin", self.admins.as_str()])
-            .current_dir(&self.folder)
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            // Out of reach of the Ctrl-C that ends the tool.
-            .process_group(0)
-            .kill_on_drop(true)
-            .spawn()
-            .with_context(|| format!("starting `{shown}`"))?;
-        let pid = child.id().context("the new process has no id")?;
-        let undo = Undo::Kill(ProcessIdentity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
-        self.journal.will(&undo).context("writing the undo journal")?;
-        let ended = timeout(limits::MEMBER_COMMAND_DEADLINE, child.wait_with_output()).await;
-        let late =
-            |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", limits::MEMBER_COMMAND_DEADLINE.as_secs()));
-        let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
-        self.journal.done(&undo).context("writing the undo journal")?;
-        if status.success() {
-            return Ok(stdout);
-        }
-        Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+        let mut command = Command::new(&self.program);
+        command.arg("member").args(arguments).args(["--output", "json", "--admin", self.admins.as_str()]);
+        run_command(command.current_dir(&self.folder), &shown, &self.journal, limits::MEMBER_COMMAND_DEADLINE).await
     }
+}
+
+/// Runs an operator's command, which errors call `shown`, and returns its output.
+///
+/// # Errors
+/// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
+pub(super) async fn run_command(
+    command: &mut Command,
+    shown: &str,
+    journal: &Journal,
+    deadline: Duration,
+) -> anyhow::Result<Vec<u8>> {
+    let child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        // Out of reach of the Ctrl-C that ends the tool.
+        .process_group(0)
+        .kill_on_drop(true)
+        .spawn()
+        .with_context(|| format!("starting `{shown}`"))?;
+    let pid = child.id().context("the new process has no id")?;
+    let undo = Undo::Kill(ProcessIdentity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
+    journal.will(&undo).context("writing the undo journal")?;
+    let ended = timeout(deadline, child.wait_with_output()).await;
+    let late = |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", deadline.as_secs()));
+    let Output { status, stdout, stderr } = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
+    journal.done(&undo).context("writing the undo journal")?;
+    if status.success() {
+        return Ok(stdout);
+    }
+    Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
 }
 
 #[cfg(test)]

@@ -21,6 +21,7 @@ mod ports;
 mod process_state;
 mod program;
 mod remote;
+mod restore;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -49,6 +50,7 @@ use node::Control;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
+pub(crate) use restore::RestoreSource;
 
 #[doc(hidden)]
 pub use crate::aliases::cluster::*;
@@ -132,6 +134,7 @@ impl Cluster {
         };
         let serial_key = config::serial_key(seed);
         let secrets = config::SecretFiles::write(&folder.nodes(), &serial_key)?;
+        let overrides = restore::node_settings(scenario, &root)?;
 
         let mut nodes = Vec::new();
         for member in &members {
@@ -151,7 +154,7 @@ impl Cluster {
                 true => Some(ControlGroup::make(&root, member.id, scenario.cluster.cpu, journal.clone())?),
                 false => None,
             };
-            let text = config::node_file(member, &members, &dial, &data, &secrets, &scenario.cluster.config)?;
+            let text = config::node_file(member, &members, &dial, &data, &secrets, &overrides)?;
             let files = Files { config: directory.join("node.toml"), metrics: member.metrics(), directory, data };
             std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
             let (address, own) = (member.address(Dialer::to(namespace.as_ref())), NodeResources { disk, namespace, group });
@@ -409,16 +412,17 @@ pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminClient {
     AdminServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 
-/// Removes the data directories of a run's nodes; their configuration and logs stay.
+/// Removes the data directories and backups of a run's nodes; their configuration and logs stay.
 ///
 /// # Errors
 /// A directory cannot be read or removed.
 pub fn remove_data(folder: &RunFolder) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder.nodes())? {
         let directory = entry?.path();
-        let data = directory.join(config::DATA_DIRECTORY);
-        if data.is_dir() {
-            std::fs::remove_dir_all(data)?;
+        for data in [config::DATA_DIRECTORY, restore::SURVIVOR, restore::TARGET].map(|name| directory.join(name)) {
+            if data.is_dir() {
+                std::fs::remove_dir_all(data)?;
+            }
         }
         let image = directory.join(Disk::IMAGE);
         if image.is_file() {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::commands::doctor;
 use crate::faults;
 use crate::faults::plan::PlannedFault;
-use crate::scenario::{BackEnd, FaultEffect, Scenario};
+use crate::scenario::{BackEnd, Disaster, FaultEffect, Scenario};
 
 #[must_use]
 pub fn plan(scenario: &Scenario, seed: u64) -> String {
@@ -53,6 +53,9 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64) -> std::fmt::Re
         if let Some(round) = when.rounds.first() {
             write_faults(text, scenario, round, "+")?;
         }
+    }
+    if let Some(Disaster { kind, at, lag, .. }) = &scenario.disaster {
+        writeln!(text, "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on", kind.name())?;
     }
     let faults_required = scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);

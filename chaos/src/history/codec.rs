@@ -135,6 +135,7 @@ coded_enum! {
         13 ListRefundsDue { page_size, page_token, after },
         14 ListOrders(list),
         15 ListPayments(list),
+        16 OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor },
     }
     Outcome {
         1 Written(written), 2 Read(read), 3 Refused { reason, field, place, term }, 4 NotDone { reason }, 5 Unknown { why },
@@ -147,7 +148,7 @@ coded_enum! {
         1 Absent, 2 Order(order), 3 Payment(payment), 4 SerialForged, 5 SerialUnknown, 6 SerialIssued { order, issued_at_ms },
         7 SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches }, 8 SerialVoided { order, issued_at_ms, voided_at_ms },
         9 Policy(policy), 10 RefundsDue { refunds, next_page_token },
-        11 Orders { orders, next_page_token }, 12 Payments { payments, next_page_token },
+        11 Orders { orders, next_page_token }, 12 Payments { payments, next_page_token }, 13 SerialInGap,
     }
     OrderState { 1 AwaitingPayment, 2 Issued, 3 Cancelled, 4 Expired, 5 Voided }
     PaymentOutcome { 1 Applied, 2 OrderUnknown, 3 OrderCancelled, 4 AlreadyPaid, 5 WrongAmount, 6 NoStock, 7 OrderVoided }

@@ -4,6 +4,7 @@
 //! target/drills/<time>-<scenario>-<seed>/
 //!   scenario.toml  run.json  history.bin  log.bin  events.bin  scans/node-<id>.bin  nodes/…
 //!   verdict.json   junit.xml  report.html
+//!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
 //! ```
 
 use std::collections::BTreeMap;

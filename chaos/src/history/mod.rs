@@ -17,6 +17,7 @@ pub mod observed;
 mod payment_id;
 pub mod reader;
 pub mod record;
+pub mod restore;
 pub mod wire;
 pub mod writer;
 
@@ -36,6 +37,7 @@ pub use record::{
     Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose,
     Read, ReadAnswer, Receipt, Record, Request, Return, SeriesCode, Text, WriteAnswer, Written,
 };
+pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};
 
 #[doc(hidden)]

@@ -141,6 +141,15 @@ pub enum Request {
         face_value_idr: i64,
         payment_window_ms: i64,
     },
+    /// A restored cluster opens a new series only if it is told the first number to issue.
+    OpenSeriesWithFloor {
+        series: SeriesCode,
+        first_number: u64,
+        capacity: u64,
+        face_value_idr: i64,
+        payment_window_ms: i64,
+        floor: u64,
+    },
     PlaceOrder {
         order: OrderId,
         account: Text,
@@ -202,6 +211,7 @@ impl Request {
     pub const fn is_write(&self) -> bool {
         match self {
             Self::OpenSeries { .. }
+            | Self::OpenSeriesWithFloor { .. }
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }
             | Self::CancelOrder { .. }
@@ -330,6 +340,8 @@ pub enum ReadAnswer {
     Payment(Box<PaymentSeen>),
     SerialForged,
     SerialUnknown,
+    /// The history that a restore lost may have issued it.
+    SerialInGap,
     SerialIssued {
         order: OrderId,
         issued_at_ms: i64,

@@ -6,8 +6,8 @@ use super::observed::{
     CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
     SerialsSeen, SettlementSeen, StampingSeen,
 };
-use super::record::{Digest, OrderId, PaymentName, Place, Receipt};
-use super::{order_id, series_code};
+use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
+use super::{order_id, series_code, series_text};
 use crate::proto::{admin, v1};
 
 #[must_use]
@@ -196,4 +196,30 @@ pub fn node_role(wire: i32) -> NodeRole {
         Ok(admin::NodeRole::Shutdown) => NodeRole::Shutdown,
         Ok(admin::NodeRole::Unspecified) | Err(_) => NodeRole::Unknown,
     }
+}
+
+/// `None` if the code is not that of a series.
+#[must_use]
+pub fn open_series(open: &admin::OpenSeriesRequest) -> Option<Request> {
+    let admin::OpenSeriesRequest { first_number, capacity, face_value_idr, payment_window_ms, floor, .. } = *open;
+    let series = series_code(&open.series_code)?;
+    Some(match floor {
+        None => Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms },
+        Some(floor) => {
+            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor }
+        }
+    })
+}
+
+/// The inverse of [`open_series`]. `None` for any other request.
+#[must_use]
+pub fn open_series_request(request: &Request) -> Option<admin::OpenSeriesRequest> {
+    let (Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms }
+    | Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, .. }) = *request
+    else {
+        return None;
+    };
+    let floor = if let Request::OpenSeriesWithFloor { floor, .. } = *request { Some(floor) } else { None };
+    let series_code = series_text(series);
+    Some(admin::OpenSeriesRequest { series_code, first_number, capacity, face_value_idr, payment_window_ms, floor })
 }

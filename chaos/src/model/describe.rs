@@ -9,6 +9,9 @@ pub(crate) fn request(request: &Request) -> String {
             let stamps = format!("{capacity} stamps of {face_value_idr} IDR from {first_number}");
             format!("open series {} with {stamps}, to be paid within {payment_window_ms} ms", series_text(*series))
         }
+        Request::OpenSeriesWithFloor { series, first_number, capacity, floor, .. } => {
+            format!("open series {} with {capacity} stamps from {first_number}, and the floor {floor}", series_text(*series))
+        }
         Request::PlaceOrder { order, account, series, quantity } => {
             format!("place order {} of {account}: {quantity} of {}", order_text(*order), series_text(*series))
         }
@@ -59,6 +62,8 @@ pub(crate) fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
+        LoggedCommand::RecordRestore { old_cluster_id, .. } => format!("record the restore of cluster {old_cluster_id}"),
+        LoggedCommand::SkipSerials { series, floor } => format!("skip the serials of {} below {floor}", series_text(*series)),
     }
 }
 
@@ -127,6 +132,8 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         Answer::RefundSettled => "refund settled".into(),
         Answer::PolicySet => "policy set".into(),
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),
+        Answer::RestoreRecorded => "restore recorded".into(),
+        Answer::SerialsSkipped { first_number, end_number } => format!("serials {first_number}..{end_number} skipped"),
         Answer::Refused { reason, differs } if differs.is_empty() => format!("refused: {reason}"),
         Answer::Refused { reason, differs } => format!("refused: {reason} ({})", differs.join(" or ")),
     }
@@ -142,6 +149,7 @@ fn read_answer(answer: &ReadAnswer) -> String {
         ReadAnswer::Payment(payment) => format!("payment {:?} of {} IDR", payment.outcome, payment.amount_idr),
         ReadAnswer::SerialForged => "serial forged".into(),
         ReadAnswer::SerialUnknown => "serial unknown".into(),
+        ReadAnswer::SerialInGap => "serial in a gap".into(),
         ReadAnswer::SerialIssued { order, .. } => format!("serial issued to order {}", order_text(*order)),
         ReadAnswer::SerialStamped { order, .. } => format!("serial of order {}, on a document", order_text(*order)),
         ReadAnswer::SerialVoided { order, .. } => format!("serial of order {}, voided", order_text(*order)),

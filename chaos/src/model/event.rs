@@ -1,8 +1,8 @@
 //! Events that a watch stream must deliver for each command.
 
 use super::reply::{Answer, Reply};
-use super::{order_text, series_text};
-use crate::history::{OrderId, PaymentName, Request};
+use super::{LoggedCommand, order_text, series_text};
+use crate::history::{OrderId, PaymentName, Request, wire};
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::{admin, v1};
 
@@ -13,14 +13,8 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
         return None;
     }
     Some(match (request, &reply.answer) {
-        (Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms }, _) => {
-            Event::SeriesOpened(admin::OpenSeriesRequest {
-                series_code: series_text(*series),
-                first_number: *first_number,
-                capacity: *capacity,
-                face_value_idr: *face_value_idr,
-                payment_window_ms: *payment_window_ms,
-            })
+        (Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. }, _) => {
+            Event::SeriesOpened(wire::open_series_request(request)?)
         }
         (Request::PlaceOrder { order, account, series, quantity }, Answer::Placed { amount_idr, expires_at_ms }) => {
             Event::OrderPlaced(admin::OrderPlaced {
@@ -72,6 +66,22 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
         }),
         _ => return None,
     })
+}
+
+/// The event of a command that a restore wrote. `None` for any other command, and for a refusal.
+#[must_use]
+pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
+    match (command, &reply.answer) {
+        (LoggedCommand::RecordRestore { old_cluster_id, restored_at_ms }, _) => {
+            let (old_cluster_id, restored_at_ms) = (old_cluster_id.to_string(), *restored_at_ms);
+            Some(Event::HistoryRestored(admin::RecordRestore { old_cluster_id, restored_at_ms }))
+        }
+        (LoggedCommand::SkipSerials { series, .. }, &Answer::SerialsSkipped { first_number, end_number }) => {
+            let gap = Some(admin::SerialGap { first_number, end_number });
+            Some(Event::SerialsSkipped(admin::SerialsSkipped { series_code: series_text(*series), gap }))
+        }
+        _ => None,
+    }
 }
 
 #[must_use]

@@ -2,6 +2,7 @@
 //! that applies is the result.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::log::LoggedCommand;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
@@ -22,17 +23,19 @@ pub struct Series {
     pub voided: u64,
     pub reserved: u64,
     pub opened: Place,
+    /// Numbers that are never issued, in ascending order. None is empty.
+    pub gaps: Vec<Range<u64>>,
 }
 
 impl Series {
-    /// Numbers that were ever issued: the first ones of the series.
+    /// How many numbers were ever issued.
     #[must_use]
     pub fn given_out(&self) -> u64 {
         self.issued + self.voided
     }
 
     fn free(&self) -> u64 {
-        self.capacity.saturating_sub(self.given_out()).saturating_sub(self.reserved)
+        self.remaining().saturating_sub(self.reserved)
     }
 }
 
@@ -102,7 +105,7 @@ pub(super) const FIRST_POLICY: Policy = Policy { void_refund_percent: 75, void_w
 /// Orders that are passed over together by who looks for low ids.
 const BLOCK_ORDERS: usize = if cfg!(test) { 2 } else { 4_096 };
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Ledger {
     pub series: Map<SeriesCode, Series>,
     /// In the order of time, as payments are.
@@ -117,6 +120,8 @@ pub struct Ledger {
     pub totals: LedgerTotals,
     /// The highest time that any entry carried.
     pub now_ms: i64,
+    /// Log index of the latest restore, or 0.
+    pub restored_at_index: u64,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
     /// Of each block of `orders`, the least id.
@@ -153,6 +158,8 @@ impl Ledger {
         match command {
             LoggedCommand::Client(request) => self.execute(place, request),
             LoggedCommand::ExpireOrders { limit } => executed(place, Answer::Expired { orders: self.expire(place, *limit) }),
+            LoggedCommand::RecordRestore { .. } => self.record_restore(place),
+            LoggedCommand::SkipSerials { series, floor } => self.skip_serials(place, *series, *floor),
         }
     }
 
@@ -160,7 +167,11 @@ impl Ledger {
         match request {
             Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
                 let terms = (*first_number, *capacity, *face_value_idr, *payment_window_ms);
-                self.open_series(place, *series, terms)
+                self.open_series(place, *series, terms, None)
+            }
+            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor } => {
+                let terms = (*first_number, *capacity, *face_value_idr, *payment_window_ms);
+                self.open_series(place, *series, terms, Some(*floor))
             }
             Request::PlaceOrder { order, account, series, quantity } => {
                 self.place_order(place, *order, account, *series, *quantity)
@@ -185,7 +196,7 @@ impl Ledger {
         }
     }
 
-    fn open_series(&mut self, place: Place, code: SeriesCode, terms: (u64, u64, i64, i64)) -> Reply {
+    fn open_series(&mut self, place: Place, code: SeriesCode, terms: (u64, u64, i64, i64), floor: Option<u64>) -> Reply {
         let (first_number, capacity, face_value_idr, payment_window_ms) = terms;
         if let Some(there) = self.series.get(&code) {
             let differs = differing(&[
@@ -200,9 +211,14 @@ impl Ledger {
                 refused(place, "SERIES_REUSED", differs)
             };
         }
-        let opened = place;
+        if self.restored_at_index > 0 && floor.is_none() {
+            return refused(place, "FLOOR_REQUIRED", vec![]);
+        }
+        let (opened, gaps) = (place, Vec::new());
         let (issued, voided, reserved) = (0, 0, 0);
-        let series = Series { first_number, capacity, face_value_idr, payment_window_ms, issued, voided, reserved, opened };
+        let mut series =
+            Series { first_number, capacity, face_value_idr, payment_window_ms, issued, voided, reserved, opened, gaps };
+        series.skip_to(floor.unwrap_or(first_number));
         self.series.insert(code, series);
         executed(place, Answer::SeriesOpened)
     }
@@ -278,13 +294,17 @@ impl Ledger {
 
     fn payment_outcome(&self, id: OrderId, amount_idr: i64) -> PaymentOutcome {
         let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
-        let too_few = || self.series.get(&order.series).is_none_or(|series| series.free() < u64::from(order.quantity));
+        let too_few = |stock: fn(&Series) -> u64| {
+            self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
+        };
         match order.state {
             OrderState::Cancelled => PaymentOutcome::OrderCancelled,
             OrderState::Voided => PaymentOutcome::OrderVoided,
             OrderState::Issued => PaymentOutcome::AlreadyPaid,
             _ if order.amount_idr != amount_idr => PaymentOutcome::WrongAmount,
-            OrderState::Expired if too_few() => PaymentOutcome::NoStock,
+            OrderState::Expired if too_few(Series::free) => PaymentOutcome::NoStock,
+            // Only a gap can take stamps that are reserved.
+            OrderState::AwaitingPayment if too_few(Series::remaining) => PaymentOutcome::NoStock,
             OrderState::Expired | OrderState::AwaitingPayment => PaymentOutcome::Applied,
         }
     }
@@ -294,7 +314,7 @@ impl Ledger {
         self.totals.orders_issued += 1;
         self.totals.serials_issued += u64::from(quantity);
         let series = self.series.get_mut(&code).expect("an order's series was there when it was placed");
-        let first_number = series.first_number + series.given_out();
+        let first_number = series.next_number();
         series.issued += u64::from(quantity);
         let issued = Issued { first_number, paid_by, at_ms: self.now_ms, documents: Vec::new() };
         self.orders.get_mut(&id).expect("looked up by the caller").issued = Some(Box::new(issued));

@@ -6,9 +6,9 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{DelimitedReader, PaymentName, Place, Request, order_id, series_code, wire};
+use crate::history::{DelimitedReader, PaymentName, Place, Request, SeriesCode, Text, order_id, series_code, wire};
 use crate::proto::admin::logged_command::Command;
-use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported};
+use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRestore};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
@@ -16,9 +16,19 @@ pub enum LoggedCommand {
     Client(Request),
     /// Proposed by the leader.
     ExpireOrders { limit: u32 },
+    /// Written by a restore.
+    RecordRestore { old_cluster_id: Text, restored_at_ms: i64 },
+    /// Written by a restore.
+    SkipSerials { series: SeriesCode, floor: u64 },
 }
 
 impl LoggedCommand {
+    /// Whether only a restore may write it.
+    #[must_use]
+    pub const fn is_of_restore(&self) -> bool {
+        matches!(self, Self::RecordRestore { .. } | Self::SkipSerials { .. })
+    }
+
     /// That it records.
     #[must_use]
     pub fn payment(&self) -> Option<&PaymentName> {
@@ -34,7 +44,10 @@ pub struct Entry {
 }
 
 coded_enum! {
-    LoggedCommand { 1 Client(request), 2 ExpireOrders { limit } }
+    LoggedCommand {
+        1 Client(request), 2 ExpireOrders { limit }, 3 RecordRestore { old_cluster_id, restored_at_ms },
+        4 SkipSerials { series, floor },
+    }
 }
 
 coded_struct! {
@@ -222,13 +235,13 @@ impl Entry {
 fn parse_command(exported: Exported) -> Option<LoggedCommand> {
     let request = match exported.command? {
         Command::ExpireOrders(expire) => return Some(LoggedCommand::ExpireOrders { limit: expire.limit }),
-        Command::OpenSeries(open) => Request::OpenSeries {
-            series: series_code(&open.series_code)?,
-            first_number: open.first_number,
-            capacity: open.capacity,
-            face_value_idr: open.face_value_idr,
-            payment_window_ms: open.payment_window_ms,
-        },
+        Command::RecordRestore(RecordRestore { old_cluster_id, restored_at_ms }) => {
+            return Some(LoggedCommand::RecordRestore { old_cluster_id: old_cluster_id.into(), restored_at_ms });
+        }
+        Command::SkipSerials(skip) => {
+            return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
+        }
+        Command::OpenSeries(open) => wire::open_series(&open)?,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

@@ -11,10 +11,11 @@ mod event;
 mod ledger;
 mod log;
 mod reply;
+mod restore;
 pub mod serial_code;
 
 pub use crate::history::{order_id, order_text, series_code, series_text};
-pub use event::{event_of, expired};
+pub use event::{event_of, expired, restore_event};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
 pub use log::{Entry, Log, LoggedCommand, Outline};
 pub use reply::{Answer, Reply};

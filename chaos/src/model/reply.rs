@@ -37,6 +37,12 @@ pub enum Answer {
     Expired {
         orders: Vec<OrderId>,
     },
+    RestoreRecorded,
+    /// `end_number` is exclusive. The gap may be empty.
+    SerialsSkipped {
+        first_number: u64,
+        end_number: u64,
+    },
     /// `differs`: the fields that may be named.
     Refused {
         reason: Text,
@@ -52,7 +58,7 @@ coded_enum! {
     Answer {
         1 SeriesOpened, 2 Placed { amount_idr, expires_at_ms }, 3 Recorded { outcome, serials }, 4 Cancelled,
         5 Voided { refund_idr }, 6 Stamped { series, number }, 7 RefundSettled, 8 PolicySet, 9 Expired { orders },
-        10 Refused { reason, differs },
+        10 Refused { reason, differs }, 11 RestoreRecorded, 12 SerialsSkipped { first_number, end_number },
     }
 }
 

@@ -3,8 +3,10 @@
 //! A run only fills its folder with evidence, which [`recheck`] then checks. The folder and the
 //! plan are written before anything starts, so that an aborted run can be identified and repeated.
 //!
-//! `phases` runs the phases in order, and `settle` holds the steps after the heal.
+//! `phases` runs the phases in order, and `settle` holds the steps after the heal. `disaster`
+//! replaces the cluster in the middle of a run.
 
+mod disaster;
 pub mod drill;
 mod fsync_probe;
 mod guard;

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use super::disaster::Rehearsal;
 use super::settle::{converge, place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
@@ -25,7 +26,7 @@ use crate::history::{HistoryClosed, Phase, Record, Recorder, RunFacts, RunFolder
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
 use crate::run::progress::Progress;
-use crate::scenario::{Scenario, Share};
+use crate::scenario::{Disaster, Scenario, Share};
 use crate::traffic::auditor::Auditor;
 use crate::traffic::clerk::Clerk;
 use crate::traffic::operator;
@@ -71,13 +72,14 @@ pub(super) async fn run_phases(
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
     }
 
-    let (collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
+    let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
-    let phases = Phases { options, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
+    let phases =
+        Phases { options, folder, scenario, cluster, recorder: &recorder, market: &market, progress, planned: &planned };
     let refused = tokio::select! {
-        result = phases.run(epoch_ms, log, &mut aftermath) => result?,
+        result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
         () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
         result = supervise(cluster) => match result? {},
     };
@@ -172,6 +174,7 @@ impl RunProblems {
 
 struct Phases<'a> {
     options: &'a Options,
+    folder: &'a RunFolder,
     /// The scenario, scaled to this run's rate.
     scenario: &'a Scenario,
     cluster: &'a Arc<Cluster>,
@@ -187,9 +190,22 @@ impl Phases<'_> {
         self.recorder.record(Record::Phase { at_ns: self.recorder.now_ns(), phase })
     }
 
+    fn rehearsal<'a>(&'a self, disaster: &'a Disaster) -> Rehearsal<'a> {
+        let Self { options, folder, scenario, cluster, market, planned, .. } = *self;
+        let faults = planned.faults.iter().chain(planned.when.iter().flat_map(|when| when.rounds.iter().flatten()));
+        let fault = faults.map(|fault| fault.number).max().unwrap_or(0) + 1;
+        Rehearsal { disaster, fault, seed: options.seed, scenario, folder, cluster, market }
+    }
+
     /// Runs the phases from warm-up to drain. Failures of the system are only recorded, because the
     /// checker finds them in the history. Returns early with the reason if a guard forbids a fault.
-    async fn run(&self, epoch_ms: u64, log: LogFile, aftermath: &mut RunProblems) -> anyhow::Result<Option<String>> {
+    async fn run(
+        &self,
+        epoch_ms: u64,
+        log: LogFile,
+        collectors: &mut Collectors,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<Option<String>> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
@@ -215,6 +231,12 @@ impl Phases<'_> {
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {
             return Ok(injected.refused);
+        }
+        drop(log);
+        if let Some(disaster) = &scenario.disaster {
+            tokio::time::sleep_until(faults_from + disaster.at.get()).await;
+            self.rehearsal(disaster).run(collectors).await.with_context(|| format!("rehearsing {}", disaster.kind.name()))?;
+            self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         }
         tokio::time::sleep_until(faults_from + scenario.phases.faults.get()).await;
 
@@ -304,7 +326,7 @@ async fn supervise(cluster: &Cluster) -> anyhow::Result<Infallible> {
 }
 
 /// Tasks that collect the nodes' status, log and events during the run.
-struct Collectors {
+pub(super) struct Collectors {
     stop: watch::Sender<bool>,
     samples: Vec<JoinHandle<Result<(), HistoryClosed>>>,
     log: JoinHandle<anyhow::Result<LogTail>>,
@@ -320,30 +342,42 @@ impl Collectors {
         recorder: &Recorder,
         folder: &RunFolder,
     ) -> anyhow::Result<(Self, LogFile)> {
+        let file = LogFile::create(folder).context("creating log.bin")?;
+        Ok((Self::following(LogTail::new(file.clone()), scenario, cluster, recorder, folder)?, file))
+    }
+
+    /// Continues `log`, and watches the events from the beginning.
+    pub(super) fn following(
+        log: LogTail,
+        scenario: &Scenario,
+        cluster: &Arc<Cluster>,
+        recorder: &Recorder,
+        folder: &RunFolder,
+    ) -> anyhow::Result<Self> {
         let (stop, stopped) = watch::channel(false);
         let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
         let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
         if scenario.bounds.need_footprints() {
             samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
         }
-        let file = LogFile::create(folder).context("creating log.bin")?;
-        let log = tokio::spawn(LogTail::new(file.clone()).follow(Arc::clone(cluster), stopped.clone()));
+        let log = tokio::spawn(log.follow(Arc::clone(cluster), stopped.clone()));
         let tail = EventTail::create(folder).context("creating events.bin")?;
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
-        Ok((Self { stop, samples, log, events }, file))
+        Ok(Self { stop, samples, log, events })
     }
 
-    async fn stop(self) -> anyhow::Result<(LogTail, EventTail)> {
+    /// Must be called only once.
+    pub(super) async fn stop(&mut self) -> anyhow::Result<(LogTail, EventTail)> {
         self.stop.send_replace(true);
-        for sample in self.samples {
+        for sample in self.samples.drain(..) {
             sample.await.context("a status watcher panicked")??;
         }
-        let readers = async { Ok((join_reader(self.log, "log").await?, join_reader(self.events, "events").await?)) };
+        let readers = async { Ok((join_reader(&mut self.log, "log").await?, join_reader(&mut self.events, "events").await?)) };
         tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
     }
 }
 
-async fn join_reader<T>(reader: JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
+async fn join_reader<T>(reader: &mut JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
     reader.await.with_context(|| format!("the reader of the {what} panicked"))?
 }
 

@@ -3,14 +3,16 @@
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::time::Instant;
 
-use crate::checks::evidence::{Citations, Evidence, Scratch, join};
-use crate::checks::liveness::timeline;
+use crate::checks::evidence::{Citations, Evidence, Parts, Scratch, join};
+use crate::checks::ledger::restore::{self, OldCluster};
+use crate::checks::liveness::timeline::{self, Acknowledged};
 use crate::checks::replication::corruption;
 use crate::checks::verdict::{CheckDurations, Verdict};
-use crate::checks::{Replay, ShardResults, check_all};
-use crate::history::RunFolder;
+use crate::checks::{Finding, Replay, ShardResults, check_all};
+use crate::history::{RestoreFacts, RunFolder};
 use crate::model::serial_code::SerialCodes;
 use crate::report;
 
@@ -33,23 +35,53 @@ fn panic_to_error<T>(judging: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     })
 }
 
-fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
-    let mut lap = Lap::start();
-    let scratch = Scratch::create(folder.scratch())?;
-    let (mut evidence, mut parts) = Evidence::read(folder, &scratch)?;
+/// The results of all checks on one body of evidence.
+struct Checked {
+    evidence: Evidence,
+    replay: Replay,
+    writes: Vec<Acknowledged>,
+    of_lots: ShardResults,
+    findings: Vec<Finding>,
+    judging_ms: CheckDurations,
+}
+
+/// `lap` has been running since the reading began.
+fn check((mut evidence, mut parts): (Evidence, Parts), scratch: &Scratch, events: &Path, mut lap: Lap) -> io::Result<Checked> {
     let codes = SerialCodes::from_hex(&evidence.facts.serial_key)
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "run.json: serial_key is not 64 hexadecimal digits"))?;
     let reading = lap.ms();
-    let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, &scratch, &folder.events())?;
+    let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, scratch, events)?;
     let sorted = parts.into_lots(&mut evidence)?;
     let replaying = lap.ms();
     let (mut of_lots, moments) = ShardResults::judge(&evidence, &sorted, &codes)?;
     evidence.moments = moments;
+    if let Some(loss) = &evidence.loss {
+        loss.count_as_served(&mut evidence.moments);
+    }
     let lots = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
     // Deleting gigabytes of scratch files takes as long as these checks.
     let (findings, ()) = join(|| check_all(&evidence, &replay, watched, &writes, &mut of_lots), || drop(sorted));
     let judging_ms = CheckDurations { reading, replaying, lots, whole: lap.ms() };
+    Ok(Checked { evidence, replay, writes, of_lots, findings, judging_ms })
+}
+
+fn check_old_cluster(folder: &RunFolder, restore: &RestoreFacts) -> io::Result<OldCluster> {
+    let scratch = Scratch::create(folder.scratch())?;
+    let read = Evidence::read_old_cluster(folder, &scratch, restore)?;
+    let Checked { evidence, findings, .. } = check(read, &scratch, &folder.old_events(), Lap::start())?;
+    Ok(OldCluster { findings, hole: evidence.log.hole })
+}
+
+fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
+    let lap = Lap::start();
+    let old = RestoreFacts::read(folder)?.map(|restore| check_old_cluster(folder, &restore)).transpose()?;
+    let scratch = Scratch::create(folder.scratch())?;
+    let Checked { evidence, replay, writes, of_lots, mut findings, judging_ms } =
+        check(Evidence::read(folder, &scratch)?, &scratch, &folder.events(), lap)?;
+    if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
+        restore::combine(&mut findings, old, loss.kept_through());
+    }
     let mut verdict = Verdict::of(&evidence, &replay, &writes, of_lots, findings, judging_ms);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);

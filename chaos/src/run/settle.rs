@@ -82,6 +82,7 @@ fn lookup_for(request: &Request) -> Option<Request> {
         Request::SetPolicy { .. } => Some(Request::GetPolicy),
         Request::StampDocument { .. } => Some(request.clone()),
         Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
         | Request::GetOrder { .. }
         | Request::GetPayment { .. }
         | Request::VerifySerial { .. }
@@ -104,7 +105,7 @@ pub(super) async fn place_fresh_orders(
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
-        let buyer = plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms);
+        let buyer = market.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
         let place = RetryableCall {
             session: number,
             intended_ns: market.client.recorder().now_ns(),

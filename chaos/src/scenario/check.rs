@@ -1,5 +1,6 @@
 //! Validation of a scenario's values. Each error names the offending key.
 
+mod disaster;
 mod parameters;
 
 use std::fmt::Display;
@@ -21,6 +22,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_traffic(scenario)?;
     check_clients(scenario)?;
     check_faults(scenario)?;
+    disaster::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
     ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
     ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be at least 1, but is {}", scenario.bounds.p99_factor);
@@ -97,17 +99,18 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(codes.len() == series.len(), "traffic.series: two series have the same code");
     let whole: u32 = series.iter().map(|one| one.share.ppm()).sum();
     ensure!(whole == Share::WHOLE, "traffic.series: the shares must add up to 100%, but add up to {whole} parts per million");
-    let is_crockford = |b: u8| b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'));
     for one in series {
-        let is_code = one.code.len() == 3 && one.code.bytes().all(is_crockford);
-        ensure!(
-            is_code,
-            "traffic.series: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is {:?}",
-            one.code
-        );
+        check_series_code("traffic.series", &one.code)?;
         check_range("traffic.series.capacity", one.capacity, 1, 1_000_000_000)?;
         check_range("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
     }
+    Ok(())
+}
+
+fn check_series_code(key: &str, code: &str) -> anyhow::Result<()> {
+    let is_crockford = |b: u8| b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'));
+    let is_code = code.len() == 3 && code.bytes().all(is_crockford);
+    ensure!(is_code, "{key}: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is {code:?}");
     Ok(())
 }
 

@@ -9,6 +9,7 @@
 pub mod arrivals;
 mod check;
 mod crash_point;
+mod disaster;
 mod effect;
 mod failure;
 mod faults;
@@ -30,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 pub use arrivals::Arrivals;
 pub use crash_point::CrashPoint;
+pub use disaster::{Disaster, DisasterKind};
 pub use effect::{ExclusionGroup, FaultEffect};
 pub use failure::FailureOf2024;
 pub use faults::{FaultAt, Faults, RandomFaults, Required};
@@ -50,7 +52,7 @@ use crate::limits;
 pub use crate::aliases::scenario::*;
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 37] = [
+pub const BUILT_IN: [(&str, &str); 39] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
@@ -71,6 +73,7 @@ pub const BUILT_IN: [(&str, &str); 37] = [
     ("limit-cpu", include_str!("../../scenarios/limit-cpu.toml")),
     ("limit-descriptors", include_str!("../../scenarios/limit-descriptors.toml")),
     ("limit-memory", include_str!("../../scenarios/limit-memory.toml")),
+    ("lose-majority", include_str!("../../scenarios/lose-majority.toml")),
     ("lossy-links", include_str!("../../scenarios/lossy-links.toml")),
     ("lost-disk", include_str!("../../scenarios/lost-disk.toml")),
     ("maintenance", include_str!("../../scenarios/maintenance.toml")),
@@ -81,6 +84,7 @@ pub const BUILT_IN: [(&str, &str); 37] = [
     ("payments-storm", include_str!("../../scenarios/payments-storm.toml")),
     ("power-cut", include_str!("../../scenarios/power-cut.toml")),
     ("restart-all", include_str!("../../scenarios/restart-all.toml")),
+    ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
     ("rolling-restart", include_str!("../../scenarios/rolling-restart.toml")),
     ("slow-client-deadlines", include_str!("../../scenarios/slow-client-deadlines.toml")),
     ("slow-link", include_str!("../../scenarios/slow-link.toml")),
@@ -114,6 +118,8 @@ pub struct Scenario {
     pub network: Network,
     #[serde(default)]
     pub faults: Faults,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disaster: Option<Disaster>,
     #[serde(default)]
     pub required: Required,
     #[serde(default)]
@@ -320,7 +326,8 @@ impl Scenario {
         };
         let faults = self.required.faults.iter().map(|(kind, count)| required(kind.name(), *count, kind.role()));
         let installs = self.required.snapshot_installs;
-        faults.chain((installs > 0).then(|| required(Required::SNAPSHOT_INSTALLS, installs, ""))).collect()
+        let disaster = self.disaster.as_ref().map(|disaster| required(disaster.kind.name(), 1, ""));
+        faults.chain(disaster).chain((installs > 0).then(|| required(Required::SNAPSHOT_INSTALLS, installs, ""))).collect()
     }
 }
 

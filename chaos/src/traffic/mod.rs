@@ -14,6 +14,7 @@ pub mod gauges;
 pub mod operator;
 pub mod plan;
 pub mod provider;
+pub(crate) mod restore;
 pub mod retry;
 
 use std::sync::Arc;
@@ -28,6 +29,7 @@ use crate::scenario::arrivals::arrived_by;
 use crate::scenario::{Clients, Scenario};
 use crate::util::task_group::TaskGroup;
 use provider::Provider;
+use restore::ClientRecords;
 
 pub use gauges::Gauges;
 
@@ -43,6 +45,8 @@ pub struct Workload {
     pub(crate) clients: Clients,
     /// Requests that were abandoned while their outcome was unknown.
     pub(crate) left_unknown: parking_lot::Mutex<Vec<Request>>,
+    /// Kept only in a scenario with a disaster.
+    pub(crate) records: Option<ClientRecords>,
     buyers: TaskGroup,
     history_closed: AtomicBool,
 }
@@ -57,6 +61,7 @@ impl Workload {
             gauges,
             clients: scenario.clients,
             left_unknown: parking_lot::Mutex::default(),
+            records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })
@@ -120,7 +125,7 @@ pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64
 fn spawn_buyer(market: &Arc<Workload>, scenario: &Arc<Scenario>, seed: u64, number: u32, intended: Instant, intended_ms: u64) {
     let (its_market, scenario) = (Arc::clone(market), Arc::clone(scenario));
     let is_admitted = market.buyers.admit(async move {
-        let plan = plan::buyer(&scenario, seed, number, intended_ms);
+        let plan = its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
         let intended_ns = its_market.client.recorder().clock().ns_of(intended);
         let bought = buyer::buy(&its_market, plan, intended_ns).await;
         its_market.note_closed(bought);

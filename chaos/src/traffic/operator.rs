@@ -46,7 +46,7 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
     send(market, Purpose::Traffic, Request::GetPolicy).await.map(drop)
 }
 
-async fn send(market: &Workload, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
+pub(super) async fn send(market: &Workload, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
     let intended_ns = market.client.recorder().now_ns();
     let way = Transport::Unary { deadline_on_wire: false };
     market.until_known(RetryableCall { session: SESSION, intended_ns, purpose, request, first_node: 0, way }).await

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Workload;
+use super::restore::ClientRecords;
 use crate::client::{Call, CallResult, ExtraRecord, Transport};
 use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
@@ -68,6 +69,9 @@ impl Workload {
         let mut open = PendingRequest::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
         for attempt in 0..attempts_max as usize {
+            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &wish.request)) {
+                break;
+            }
             let call = Call {
                 session: wish.session,
                 // The same for every attempt, so that latency includes the whole of an outage.
@@ -116,6 +120,9 @@ pub(crate) struct PendingRequest<'a> {
 
 impl<'a> PendingRequest<'a> {
     pub(crate) fn new(market: &'a Workload, request: Request) -> Self {
+        if let Some(records) = &market.records {
+            records.note_request(&request);
+        }
         Self { market, request: Some(request), in_flight: false, is_unknown: false }
     }
 
@@ -124,6 +131,9 @@ impl<'a> PendingRequest<'a> {
         self.in_flight = true;
         let answer = self.market.client.send(call, beside).await;
         self.in_flight = false;
+        if let (Some(records), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &answer) {
+            records.note_response(outcome);
+        }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.market.gauges.unknown.fetch_add(1, Ordering::Relaxed);
             if !self.is_unknown {
@@ -136,7 +146,11 @@ impl<'a> PendingRequest<'a> {
 
     /// Records that a response has settled the request, including its attempts without a response.
     pub(crate) fn mark_known(&mut self) {
-        self.request = None;
+        // A restore may lose this response, so the outcome is looked up again in the end.
+        let may_be_lost = self.market.records.as_ref().is_some_and(ClientRecords::is_before_disaster);
+        if !may_be_lost {
+            self.request = None;
+        }
     }
 }
 

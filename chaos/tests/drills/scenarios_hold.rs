@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use stampede_chaos::history::{FaultEvent, FaultStage, HistoryReader, NodeRole, Record, StatusSample};
+use stampede_chaos::history::{FaultEvent, FaultStage, HistoryReader, NodeRole, Record, RestoreFacts, RunFolder, StatusSample};
 use tempfile::TempDir;
 
 use crate::support::requires::{has_disks, has_groups};
@@ -156,6 +156,26 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
     for kind in ["mute-leader", "deafen-leader"] {
         assert!(leader_was_replaced(kind, history(&run)), "the leader was not replaced during {kind}");
     }
+}
+
+/// Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
+fn rehearse(disaster: &str) -> RestoreFacts {
+    let (_folder, run) = drill("20s", &format!("[disaster]\nat = \"1s\"\nlag = \"2s\"\n{disaster}"));
+    RestoreFacts::read(&RunFolder::open(&run).unwrap()).unwrap().expect("the cluster was restored")
+}
+
+#[test]
+fn restore_from_backup_loses_only_what_it_announces() {
+    let _machine = shared();
+    let restore = rehearse("kind = \"lose-all\"\nsuccessors.EM1 = \"EN1\"\n[cluster.config.backup]\narchive_interval = \"1s\"");
+    assert!(restore.announced.gaps.iter().any(|gap| gap.series == "EM1" && gap.sealed), "{restore:?}");
+}
+
+#[test]
+fn recovery_from_a_lost_majority_loses_only_what_it_announces() {
+    let _machine = shared();
+    let restore = rehearse("kind = \"lose-majority\"\nfloors = [\"EM1\"]");
+    assert!(restore.announced.gaps.iter().any(|gap| gap.series == "EM1" && !gap.sealed), "{restore:?}");
 }
 
 #[test]

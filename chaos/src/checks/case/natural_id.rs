@@ -24,7 +24,7 @@ impl<'a> NaturalId<'a> {
     #[must_use]
     pub fn of(request: &'a Request) -> Option<Self> {
         match request {
-            Request::OpenSeries { series, .. } => Some(Self::Series(*series)),
+            Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => Some(Self::Series(*series)),
             Request::PlaceOrder { order, .. } => Some(Self::Order(*order)),
             Request::RecordPayment { payment, .. } => Some(Self::Payment(payment)),
             Request::CancelOrder { order } => Some(Self::Cancel(*order)),

@@ -12,7 +12,7 @@
 //! reasoning would show in [`super::linearizability_search`], which does not use log positions.
 
 use super::linearizability_search;
-use crate::checks::evidence::Command;
+use crate::checks::evidence::{Command, Op};
 use crate::checks::replay::differences::answer_difference;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{Outcome, Place, ReadAnswer, Written};
@@ -31,7 +31,8 @@ pub fn linearizable(case: &Case) -> Finding {
     check_positions(case, &mut finding);
     reads_report_their_index(case, &mut finding);
     replays_are_in_the_log(case, &mut finding);
-    linearizability_search::search_orders(&case.lot.ops, &mut finding);
+    let restored_ns = case.evidence.loss.as_ref().map(|loss| loss.restore.restored_ns);
+    linearizability_search::search_across_restore(&case.lot.ops, restored_ns, &mut finding);
     finding
 }
 
@@ -139,8 +140,13 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
     if case.log_is_short {
         return;
     }
+    // A restore may keep a command and lose its repeat, so the old cluster's replays are checked
+    // against its own log.
+    let loss = case.evidence.loss.as_ref();
+    let is_new_call = |op: &&Op| loss.is_none_or(|loss| op.known().is_some_and(|answer| !loss.is_old(answer.at_ns)));
+    let is_new_command = |command: &&Command| loss.is_none_or(|loss| command.place.log_index > loss.kept_through());
     let mut replays: Map<Place, Vec<u64>> = Map::default();
-    for op in &case.lot.ops {
+    for op in case.lot.ops.iter().filter(is_new_call) {
         if let Some(Outcome::Written(Written { receipt, .. })) = op.known().map(|answer| &answer.outcome)
             && receipt.replayed
         {
@@ -148,7 +154,7 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
         }
     }
     let mut executed_again: Map<Place, usize> = Map::default();
-    for command in case.lot.commands.iter().filter(|command| command.reply.replayed) {
+    for command in case.lot.commands.iter().filter(is_new_command).filter(|command| command.reply.replayed) {
         *executed_again.entry(command.reply.place).or_default() += 1;
     }
     for (place, ops) in replays {

@@ -46,14 +46,24 @@ struct Call<'a> {
     outcome: Option<&'a Outcome>,
     /// Identifies an order's request body, a payment's name or a stamp's document.
     number: usize,
+    /// A restored cluster responded, so a gap may have taken the stamps that an order reserved.
+    is_after_restore: bool,
 }
 
 /// Searches for a linearization of each selected order. `ops` must include all calls about an
 /// order.
 pub fn search_orders(ops: &[Op], finding: &mut Finding) {
+    search_across_restore(ops, None, finding);
+}
+
+/// As [`search_orders`], for a run that may have had a restore at `restored_ns`.
+pub(super) fn search_across_restore(ops: &[Op], restored_ns: Option<u64>, finding: &mut Finding) {
     let mut left_out = 0;
     for (order, ops) in select_orders(ops) {
-        let calls = calls(&ops);
+        let mut calls = calls(&ops);
+        for call in &mut calls {
+            call.is_after_restore = restored_ns.is_some_and(|restored_ns| call.returned_ns >= restored_ns);
+        }
         let is_explained = if calls.len() > CALLS_MAX { None } else { explain(&calls) };
         let Some(is_explained) = is_explained else {
             left_out += 1;
@@ -120,7 +130,7 @@ fn calls<'a>(ops: &[&'a Op]) -> Vec<Call<'a>> {
             request => number_of(&mut bodies, request),
         };
         let returned_ns = answer.map_or(u64::MAX, |answer| answer.at_ns);
-        calls.push(Call { op, invoked_ns: op.invoke.at_ns, returned_ns, outcome, number });
+        calls.push(Call { op, invoked_ns: op.invoke.at_ns, returned_ns, outcome, number, is_after_restore: false });
     }
     calls
 }
@@ -296,6 +306,7 @@ fn pay(mut state: State, call: &Call) -> Option<State> {
                 // them.
                 (_, Some((PaymentOutcome::WrongAmount, _))) => PaymentOutcome::WrongAmount,
                 (Some(OrderState::Expired), Some((PaymentOutcome::NoStock, _))) => PaymentOutcome::NoStock,
+                (_, Some((PaymentOutcome::NoStock, _))) if call.is_after_restore => PaymentOutcome::NoStock,
                 _ => PaymentOutcome::Applied,
             };
             state.payments.push((call.number, outcome));

@@ -136,7 +136,8 @@ fn is_new_work(invoke: &Invoke) -> bool {
 /// valid response. A list, however, may expire between two pages.
 fn refusals(request: &Request) -> &'static [&'static str] {
     match request {
-        Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY"],
+        Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED"],
+        Request::OpenSeriesWithFloor { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY"],
         Request::PlaceOrder { .. } => &["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED"],
         Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED"],
         Request::CancelOrder { .. } => &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"],

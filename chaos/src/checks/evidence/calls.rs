@@ -55,10 +55,11 @@ impl<'a> Calls<'a> {
         Self { evidence, links, lots, reads, open, notices, nth_of, shard_of: lot_of, batched }
     }
 
-    /// What is wrong with the history is a gap of the evidence.
-    pub(super) fn read(mut self, path: &Path) {
+    /// What is wrong with the history is a gap of the evidence. Reading ends at the first record
+    /// after `until_ns`.
+    pub(super) fn read(mut self, path: &Path, until_ns: u64) {
         let reader = match HistoryReader::open(path) {
-            Ok(reader) => reader,
+            Ok(reader) => reader.take_while(move |record| !record.as_ref().is_ok_and(|record| at_ns(record) > until_ns)),
             Err(cause) => return self.evidence.gaps.push(cause.to_string()),
         };
         std::thread::scope(|scope| {
@@ -77,6 +78,9 @@ impl<'a> Calls<'a> {
 
     fn take(&mut self, record: Record) {
         self.evidence.last_ns = self.evidence.last_ns.max(at_ns(&record));
+        if self.evidence.loss.as_ref().is_some_and(|loss| loss.covers_sample(&record)) {
+            return;
+        }
         match record {
             Record::Invoke(invoke) => self.open(invoke),
             Record::Return(answer) => self.take_answer(answer, false),
@@ -123,7 +127,9 @@ impl<'a> Calls<'a> {
         if self.nth_of[at] != NO_CALL {
             self.evidence.gaps.push(format!("op {id} was called twice: a bug in the drill tool"));
         }
-        if let Request::OpenSeries { series, first_number, capacity, .. } = invoke.request {
+        if let Request::OpenSeries { series, first_number, capacity, .. }
+        | Request::OpenSeriesWithFloor { series, first_number, capacity, .. } = invoke.request
+        {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
         }
         match invoke.request {
@@ -157,7 +163,10 @@ impl<'a> Calls<'a> {
             self.evidence.gaps.push(format!("op {id} was answered but never called: the history lacks a record"));
             return;
         };
-        let answer = Answered { at_ns: answer.at_ns, outcome: answer.outcome, is_late };
+        let mut answer = Answered { at_ns: answer.at_ns, outcome: answer.outcome, is_late };
+        if let (Some(loss), Some(op)) = (&mut self.evidence.loss, self.open.get(&nth)) {
+            loss.withdraw_if_lost(&op.invoke, &mut answer);
+        }
         self.evidence.show(&answer);
         let Some(op) = self.open.get_mut(&nth) else {
             self.evidence.gaps.push(format!("op {id} was answered twice: a bug in the drill tool"));

@@ -10,6 +10,7 @@ mod call;
 pub mod call_timing;
 mod calls;
 pub mod citations;
+pub mod loss;
 mod prefetch;
 pub mod reads;
 pub mod scans;
@@ -19,9 +20,10 @@ pub mod spill;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 
 use crate::history::{
-    FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+    FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use crate::model::Log;
 use crate::util::hash::{Map, Set};
@@ -29,6 +31,7 @@ use crate::util::hash::{Map, Set};
 pub use call::{Answered, Op};
 pub use call_timing::{CallSummary, Known, OutcomeKind, RequestKind};
 pub use citations::Citations;
+pub use loss::Loss;
 pub use prefetch::ahead;
 pub use reads::Reads;
 pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
@@ -76,6 +79,8 @@ pub struct Evidence {
     pub lacks_calls: bool,
     /// Of the last record.
     pub last_ns: u64,
+    /// What a restore discarded, if the run had one. All else here is the history that survived.
+    pub loss: Option<Loss>,
 }
 
 /// What is sorted, or still to be, while the log is replayed.
@@ -106,21 +111,36 @@ impl Evidence {
         let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
-        let (parts, (heads, gaps)) = join(|| evidence.read_calls(folder, scratch), || scans::heads(folder, &nodes));
+        evidence.loss = RestoreFacts::read(folder)?.map(Loss::new);
+        let calls = || evidence.read_calls(folder, scratch, &folder.log(), u64::MAX);
+        let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
         evidence.scans = heads;
         Ok((evidence, parts?))
     }
 
+    /// The evidence of the cluster that a disaster destroyed: the beginning of the history, as far
+    /// as its exported log reaches, and no scans.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_old_cluster(folder: &RunFolder, scratch: &Scratch, restore: &RestoreFacts) -> io::Result<(Self, Parts)> {
+        let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
+        let parts = evidence.read_calls(folder, scratch, &folder.old_log(), restore.exported_ns)?;
+        Ok((evidence, parts))
+    }
+
     /// First the [`ShardKeys`], while another thread reads the log; then the calls, into their lots.
-    fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch) -> io::Result<Parts> {
+    fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch, log: &Path, until_ns: u64) -> io::Result<Parts> {
         let lots = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, lots)?;
-        let (links, log) =
-            join(|| ShardKeys::read(&folder.history(), lots), || Log::read(&folder.log(), scratch.path().join("log")));
+        let (links, log) = join(|| ShardKeys::read(&folder.history(), lots), || Log::read(log, scratch.path().join("log")));
         self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
+        if let Some(loss) = &mut self.loss {
+            loss.find_kept_term(&self.log);
+        }
         let mut reads = IndexBuckets::create(scratch, self.log.last_index())?;
-        Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history());
+        Calls::new(self, &links, &mut calls, &mut reads).read(&folder.history(), until_ns);
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, lots)?);
         Ok(Parts { links, lots, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })

@@ -92,6 +92,7 @@ impl ShardKeys {
             | Request::GetOrder { order, .. } => Some(self.of_order(*order)),
             Request::SettleRefund { payment, .. } | Request::GetPayment { payment, .. } => Some(self.of_payment(payment, None)),
             Request::OpenSeries { .. }
+            | Request::OpenSeriesWithFloor { .. }
             | Request::SetPolicy { .. }
             | Request::GetPolicy
             | Request::VerifySerial { .. }

@@ -1,5 +1,5 @@
-//! V4: every number of a series is issued, voided, reserved or free, and allocated numbers have no
-//! gaps.
+//! V4: every number of a series is issued, voided, reserved or free, and allocated numbers are
+//! consecutive. They skip only the gaps of a restore, which V1 compares with the log.
 
 use std::collections::BTreeMap;
 
@@ -99,6 +99,11 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
     let code = &series.series_code;
     let mut next = series.first_number;
     for (first, quantity) in held.allocated {
+        for gap in &series.gaps {
+            if gap.first_number == next {
+                next = gap.end_number;
+            }
+        }
         if first != next {
             finding.violated(&[], Some(index), || {
                 format!("node {node}: series {code}: the next number to allocate was {next}, but {first} was allocated")

@@ -72,7 +72,7 @@ pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
 fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
     let place = written.receipt.place;
     match (&op.invoke.request, &written.answer) {
-        (Request::OpenSeries { series, .. }, _) => {
+        (Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. }, _) => {
             let code = series_text(*series);
             let there = scan.series.iter().any(|record| record.series_code == code);
             (!there).then(|| format!("series {code} is missing"))

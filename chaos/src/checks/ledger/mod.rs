@@ -1,4 +1,4 @@
-//! Checks of the ledger: durability, serials, stock, money and expiry (V1 to V7, V18).
+//! Checks of the ledger: durability, serials, stock, money, expiry and restores (V1 to V7, V18, V24).
 
 pub mod accounting;
 pub mod durability;
@@ -6,4 +6,5 @@ pub mod expiry;
 pub mod issued_or_refunded;
 pub mod money;
 pub mod reconciliation;
+pub mod restore;
 pub mod serials;

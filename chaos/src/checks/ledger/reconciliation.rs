@@ -2,7 +2,8 @@
 //!
 //! Each charge is a payment with the same order and amount, and each payment was charged. Each
 //! payout is a settled refund with the same amount and reference, each settled refund was paid out,
-//! and none is paid out twice.
+//! and none is paid out twice. After a restore, a payment or a refund of the lost history may be
+//! missing.
 
 use std::cell::LazyCell;
 
@@ -60,7 +61,7 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
                         )
                     });
                 }
-                None if accepted().next().is_none() => undelivered += 1,
+                None if accepted().next().is_none() => undelivered += u64::from(!calls.iter().any(|op| was_lost(case, op))),
                 None if accepted().any(|(log_index, _)| log_index <= scan.header.applied_index) => {
                     finding.violated(&ops(), index, || {
                         format!(
@@ -118,7 +119,8 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
     for (node, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
         let is_behind = scan.header.applied_index < furthest;
-        for (name, (reference, amount_idr)) in paid_out {
+        let is_kept = |name: &PaymentName| !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name));
+        for (name, (reference, amount_idr)) in paid_out.iter().filter(|(name, _)| is_kept(name)) {
             finding.checked += 1;
             let id = &name.payment_id;
             let is_settled = records.refunds.get(*name).is_some_and(|refund| refund.settled.is_some());
@@ -186,12 +188,18 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
     for event in &case.lot.provider {
         let ProviderStep::NoticeAnswered { op, accepted, .. } = event.step else { continue };
         finding.checked += 1;
-        if by_id.get(&op.0).is_none_or(|call| accepted_at(call).is_some() != accepted && !accepted_late(call, accepted)) {
+        let was_accepted = |call: &Op| accepted_at(call).is_some() || was_lost(case, call);
+        if by_id.get(&op.0).is_none_or(|call| was_accepted(call) != accepted && !accepted_late(call, accepted)) {
             let id = &event.payment.payment_id;
             let record = format!("the provider's record of notification {id} (accepted: {accepted})");
             finding.unsure(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
         }
     }
+}
+
+/// Whether the call was accepted in the history that a restore lost.
+fn was_lost(case: &Case, op: &Op) -> bool {
+    case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_write(op.id()))
 }
 
 /// The log index at which the call was accepted.

@@ -6,6 +6,7 @@ use smallvec::SmallVec;
 
 use crate::checks::case::IN_A_SCAN;
 use crate::checks::evidence::Op;
+use crate::checks::evidence::loss::LostSerials;
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::{CodesSeen, Digest, OrderId, Outcome, ReadAnswer, Request, SeriesCode, WriteAnswer};
 use crate::model::{order_text, series_text};
@@ -21,6 +22,12 @@ pub struct Claim {
     end: u64,
     order: OrderId,
     op: u64,
+}
+
+impl From<&LostSerials> for Claim {
+    fn from(&LostSerials { series, first, end, order, op, .. }: &LostSerials) -> Self {
+        Self { series, first, end, order, op }
+    }
 }
 
 /// The claims of the shard's orders. A range within another claim of the same order is omitted.

@@ -45,6 +45,8 @@ pub struct Replay {
     pub wrong_refund_lists: u64,
     /// The number of reads at an index beyond the exported log.
     pub reads_beyond: u64,
+    /// The commands that only a restore may write, each with its log index.
+    pub restore_commands: Vec<(u64, LoggedCommand)>,
 }
 
 /// A log entry that the model has executed. A second thread processes it further.
@@ -133,6 +135,8 @@ impl Replay {
             while let Some(read) = reads.next_below(log_index)? {
                 replay.check_read(&ledger, &read, codes);
             }
+            let of_restore = entry.commands.iter().filter(|command| command.is_of_restore());
+            replay.restore_commands.extend(of_restore.map(|command| (log_index, command.clone())));
             let (term, executed) = (entry.term, execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands));
             let expired = expired(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });

@@ -80,11 +80,14 @@ fn serial_mismatch(
 ) -> Option<String> {
     let name = || format!("stamp {}/{number}", series_text(code));
     let series = ledger.series.get(&code);
-    let given_out =
-        series.is_some_and(|series| number.checked_sub(series.first_number).is_some_and(|at| at < series.given_out()));
+    let given_out = series.is_some_and(|series| series.has_issued(number));
+    // The lost history may have opened a series that a restored ledger does not know.
+    let is_in_gap = series.map_or(ledger.restored_at_index > 0, |series| series.is_in_gap(number));
     let order = match answer {
         // V3 reports a genuine code that was called forged.
         ReadAnswer::SerialForged => return None,
+        ReadAnswer::SerialInGap => return (!is_in_gap).then(|| format!("{} was reported as in a gap, but is not", name())),
+        _ if is_in_gap => return Some(format!("{} is in a gap, but was reported as {answer:?}", name())),
         ReadAnswer::SerialUnknown if given_out => return Some(format!("{} was issued, but was reported as unknown", name())),
         ReadAnswer::SerialUnknown => return None,
         ReadAnswer::SerialIssued { order, .. }

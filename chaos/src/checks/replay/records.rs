@@ -73,6 +73,11 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
     if scan.series.len() != ledger.series.len() {
         faults.add(|| format!("the scan has {} series, but the log has {}", scan.series.len(), ledger.series.len()));
     }
+    let restored_at = header.totals.as_ref().map_or(0, |totals| totals.restored_at_index);
+    if restored_at != ledger.restored_at_index {
+        faults
+            .add(|| format!("the ledger was restored at index {restored_at}, but the log gives {}", ledger.restored_at_index));
+    }
     let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
         faults.add(|| format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms));
@@ -175,6 +180,7 @@ fn same_series(model: &Series, seen: &admin::Series) -> bool {
     let terms = (model.first_number, model.capacity, model.face_value_idr, model.payment_window_ms);
     terms == (seen.first_number, seen.capacity, seen.face_value_idr, seen.payment_window_ms)
         && (model.issued, model.voided, model.reserved, Some(model.opened)) == (seen.issued, seen.voided, seen.reserved, opened)
+        && model.gaps.iter().cloned().eq(seen.gaps.iter().map(|gap| gap.first_number..gap.end_number))
 }
 
 #[cfg(test)]

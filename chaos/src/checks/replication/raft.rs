@@ -26,8 +26,9 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     for sample in &evidence.statuses {
         finding.checked += 1;
         indexes_are_in_order(sample, &mut finding);
-        // A node's state is lost with its disk. V19 checks what it may do afterwards.
-        let kept_its_disk = |before: &&StatusSample| !losses.lie_between(before, sample);
+        // A node's state is lost with its disk, or its cluster. V19 and V24 check what follows.
+        let is_old = |sample: &StatusSample| evidence.loss.as_ref().is_some_and(|loss| loss.is_old(sample.at_ns));
+        let kept_its_disk = |before: &&StatusSample| !losses.lie_between(before, sample) && is_old(before) == is_old(sample);
         if let Some(before) = before.insert(sample.node, sample).filter(kept_its_disk) {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);

@@ -28,6 +28,11 @@ impl EventTail {
         Ok(Self { writer: DelimitedWriter::create(&folder.events())?, next: WatchLedgerRequest::default() })
     }
 
+    /// The request that resumes after the events so far.
+    pub(crate) fn cursor(&self) -> WatchLedgerRequest {
+        self.next.clone()
+    }
+
     /// Reads until `stop`, moving to the next node whenever a stream breaks.
     ///
     /// # Errors

@@ -13,7 +13,7 @@ use tonic::Code;
 
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
-use crate::history::{DelimitedWriter, RunFolder};
+use crate::history::{DelimitedReader, DelimitedWriter, RunFolder};
 use crate::limits;
 use crate::proto::admin::{ExportLogRequest, ExportLogResponse};
 
@@ -61,6 +61,37 @@ impl LogTail {
     #[must_use]
     pub const fn new(file: LogFile) -> Self {
         Self { file, next_index: 0, last_error: None }
+    }
+
+    /// Starts the log of a restored cluster: the old log through `kept_through`, then the entries
+    /// that the restore wrote.
+    pub(crate) fn after_restore(folder: &RunFolder, kept_through: u64, written: &[ExportLogResponse]) -> anyhow::Result<Self> {
+        let mut writer = DelimitedWriter::create(&folder.log())?;
+        for entry in DelimitedReader::<ExportLogResponse>::open(&folder.old_log())? {
+            let entry = entry?;
+            if entry.log_index <= kept_through {
+                writer.write(&entry)?;
+            }
+        }
+        written.iter().try_for_each(|entry| writer.write(entry))?;
+        let next_index = written.last().map_or(kept_through, |last| last.log_index) + 1;
+        Ok(Self { next_index, ..Self::new(LogFile(Arc::new(Mutex::new(writer)))) })
+    }
+
+    /// Reads what a node has committed, and closes the file while the cluster still takes writes.
+    /// Returns the last index in the file.
+    ///
+    /// # Errors
+    /// The log does not reach `index`, or the file cannot be written.
+    pub(crate) async fn finish_early(mut self, node: &Node, index: u64) -> anyhow::Result<u64> {
+        match self.read_from(node).await {
+            Ok(()) if self.next_index > index => {}
+            Ok(()) => bail!("the exported log ends before index {}, but must reach {index}", self.next_index),
+            Err(ReadError::Node(error)) => bail!(error),
+            Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+        }
+        self.file.finish().context("closing log.bin")?;
+        Ok(self.next_index - 1)
     }
 
     /// Reads until `stop`, from the first node that has new entries. A node without any may be

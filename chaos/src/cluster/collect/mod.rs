@@ -3,6 +3,7 @@
 //! Statuses and digests go into the history (`watch`), the committed log into `log.bin` (`log`),
 //! ledger events into `events.bin` (`events`), and each replica's whole ledger into `scans/`.
 
+pub(crate) mod audit;
 mod events;
 mod log;
 mod metric;

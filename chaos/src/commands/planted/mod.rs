@@ -14,7 +14,7 @@ use anyhow::ensure;
 
 use crate::checks::invariant::Invariant::{
     DiskFaults, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect,
-    Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, SerialAccounting, UniqueSerials,
+    Notifications, RaftSafety, Reconciliation, Recovery, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
 use crate::checks::verdict::Exit;
 use crate::cluster::{Binaries, Nodes, remove_data};
@@ -30,7 +30,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 10;
+pub const CLEAN_RUNS: u64 = 12;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -42,7 +42,7 @@ pub struct PlantedBug {
     pub breaks: &'static [&'static str],
 }
 
-pub const PLANTED_BUGS: [PlantedBug; 16] = [
+pub const PLANTED_BUGS: [PlantedBug; 17] = [
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -143,11 +143,12 @@ pub const PLANTED_BUGS: [PlantedBug; 16] = [
         scenario: "stall-disk-leader",
         breaks: &[Recovery.id()],
     },
+    PlantedBug { number: 17, what: "restores without the serial rule", scenario: "lose-majority", breaks: &[Restore.id()] },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 10] = [
+const CLEAN_SCENARIOS: [&str; 12] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -158,6 +159,8 @@ const CLEAN_SCENARIOS: [&str; 10] = [
     "clock-jump",
     "bit-flips",
     "casn2024-leader-kill",
+    "lose-majority",
+    "restore-from-backup",
 ];
 
 pub struct Options {

@@ -12,6 +12,7 @@ mod lost_disks;
 mod notices;
 mod objectives;
 mod recovery;
+mod restore;
 
 use stampede_chaos::checks::consistency::linearizability_search;
 use stampede_chaos::checks::evidence::{Answered, Op};

@@ -1,0 +1,183 @@
+//! The part of a history that a restore announced as lost.
+//!
+//! A response is lost if the old cluster gave it, and it names a log index after `kept_through`.
+//! Nothing else is ever excused. The checks see such a call as *not done*, so V9 requires that it
+//! left no trace, and every other response must still be true of the new cluster. What the lost
+//! responses revealed is kept here for V24.
+
+use super::call::Answered;
+use super::call_timing::{CallSummary, Known, OutcomeKind, shown_index};
+use crate::history::{
+    Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts, SeriesCode, Text, WriteAnswer,
+};
+use crate::model::Log;
+use crate::util::hash::{Map, Set};
+
+/// The *not done* reason that replaces a lost response.
+const LOST: &str = "LOST_IN_RESTORE";
+
+/// Serials that a lost response showed with their order.
+#[derive(Debug, Clone, Copy)]
+pub struct LostSerials {
+    pub series: SeriesCode,
+    pub first: u64,
+    /// Exclusive.
+    pub end: u64,
+    pub order: OrderId,
+    pub op: u64,
+    /// The response acknowledged their issue. Other lost responses may show an issue that was kept.
+    pub is_issue: bool,
+}
+
+/// The new cluster's response to a `VerifySerial`.
+#[derive(Debug, Clone)]
+pub struct Verification {
+    pub op: u64,
+    pub code: Text,
+    pub is_in_gap: bool,
+}
+
+#[derive(Debug)]
+pub struct Loss {
+    pub restore: RestoreFacts,
+    pub serials: Vec<LostSerials>,
+    pub verifications: Vec<Verification>,
+    /// Issues that the new cluster acknowledged.
+    pub new_issues: u64,
+    /// The term of the entry at `kept_through`.
+    kept_term: u64,
+    /// What each lost response was, by op.
+    responses: Map<u64, OutcomeKind>,
+    /// Refunds that became due after `kept_through`, and that the clerk was shown.
+    refunds: Set<PaymentName>,
+}
+
+impl Loss {
+    pub(super) fn new(restore: RestoreFacts) -> Self {
+        let (serials, verifications, responses, refunds) = Default::default();
+        Self { restore, serials, verifications, new_issues: 0, kept_term: 0, responses, refunds }
+    }
+
+    pub(super) fn find_kept_term(&mut self, log: &Log) {
+        self.kept_term = log.entry(self.kept_through()).map_or(0, |entry| entry.term);
+    }
+
+    #[must_use]
+    pub const fn kept_through(&self) -> u64 {
+        self.restore.announced.kept_through
+    }
+
+    /// Whether a response or a sample of this time came from the old cluster.
+    #[must_use]
+    pub const fn is_old(&self, at_ns: u64) -> bool {
+        at_ns < self.restore.restored_ns
+    }
+
+    /// Whether this write was acknowledged, and then lost.
+    #[must_use]
+    pub fn covers_write(&self, op: u64) -> bool {
+        self.responses.get(&op) == Some(&OutcomeKind::Written)
+    }
+
+    /// Whether the command that made this payment's refund due was lost.
+    #[must_use]
+    pub fn covers_refund(&self, payment: &PaymentName) -> bool {
+        self.refunds.contains(payment)
+    }
+
+    /// Whether this is a status or a digest from the lost history, whose indexes and terms the new
+    /// cluster uses again.
+    pub(super) fn covers_sample(&self, record: &Record) -> bool {
+        match record {
+            Record::Status(sample) => {
+                self.is_old(sample.at_ns) && (sample.applied_index > self.kept_through() || sample.term > self.kept_term)
+            }
+            Record::Digest { at_ns, log_index, .. } => self.is_old(*at_ns) && *log_index > self.kept_through(),
+            _ => false,
+        }
+    }
+
+    /// Replaces a lost response with *not done*.
+    pub(super) fn withdraw_if_lost(&mut self, invoke: &Invoke, answer: &mut Answered) {
+        if !self.is_old(answer.at_ns) {
+            return self.note_new(invoke, &answer.outcome);
+        }
+        if shown_index(&answer.outcome).is_none_or(|index| index <= self.kept_through()) {
+            return;
+        }
+        let kind = match std::mem::replace(&mut answer.outcome, Outcome::NotDone { reason: LOST.into() }) {
+            Outcome::Written(written) => {
+                self.note_lost_write(invoke, &written.answer);
+                OutcomeKind::Written
+            }
+            Outcome::Read(read) => {
+                self.note_lost_read(invoke.op.0, &read.answer);
+                OutcomeKind::Read
+            }
+            _ => OutcomeKind::RefusedThere,
+        };
+        self.responses.insert(invoke.op.0, kind);
+    }
+
+    fn note_new(&mut self, invoke: &Invoke, outcome: &Outcome) {
+        match (&invoke.request, outcome) {
+            (Request::VerifySerial { code, .. }, Outcome::Read(read)) => {
+                let is_in_gap = read.answer == ReadAnswer::SerialInGap;
+                self.verifications.push(Verification { op: invoke.op.0, code: code.clone(), is_in_gap });
+            }
+            (_, Outcome::Written(written)) if written.receipt.place.log_index > self.kept_through() => {
+                self.new_issues += u64::from(matches!(written.answer, WriteAnswer::Recorded { serials: Some(_), .. }));
+            }
+            _ => {}
+        }
+    }
+
+    fn note_lost_write(&mut self, invoke: &Invoke, answer: &WriteAnswer) {
+        let (order, series, first, quantity, is_issue) = match (&invoke.request, answer) {
+            (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. }) => {
+                (*order, serials.series, serials.first_number, serials.quantity, true)
+            }
+            (Request::StampDocument { order, .. }, WriteAnswer::Stamped { series, number, .. }) => {
+                (*order, *series, *number, 1, false)
+            }
+            _ => return,
+        };
+        let end = first.saturating_add(quantity.into());
+        self.serials.push(LostSerials { series, first, end, order, op: invoke.op.0, is_issue });
+    }
+
+    fn note_lost_read(&mut self, op: u64, answer: &ReadAnswer) {
+        let held = |seen: &OrderSeen| {
+            let serials = seen.serials.as_ref()?;
+            let (series, first) = (serials.series, serials.first_number);
+            let end = first.saturating_add(serials.quantity.into());
+            Some(LostSerials { series, first, end, order: seen.order, op, is_issue: false })
+        };
+        match answer {
+            ReadAnswer::Order(order) => self.serials.extend(held(order)),
+            ReadAnswer::Orders { orders, .. } => self.serials.extend(orders.iter().filter_map(held)),
+            ReadAnswer::RefundsDue { refunds, .. } => {
+                let kept_through = self.kept_through();
+                let lost = refunds.iter().filter(|refund| refund.due.log_index > kept_through);
+                self.refunds.extend(lost.map(|refund| refund.payment.clone()));
+            }
+            _ => {}
+        }
+    }
+
+    /// Makes the lost responses count for latency and availability, because their callers were
+    /// served at the time. They take no part in the order of the log.
+    pub fn count_as_served(&self, calls: &mut [CallSummary]) {
+        for call in calls {
+            let Some(kind) = self.responses.get(&call.op.into()) else { continue };
+            // A late response follows an unknown outcome, which stays.
+            if call.ended == OutcomeKind::NotDone {
+                call.ended = *kind;
+            }
+            if call.is_write() {
+                // Like a replay, it shows only that an index exists.
+                (call.known, call.index) = (Known::Replayed, 0);
+            }
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! V24: a restore loses only what it announced, and no serial is issued twice across it.
+//!
+//! All other checks run twice on such a run. They judge the surviving history in full: the kept
+//! part of the old one, then the new one (see [`Loss`]). They also judge the old cluster up to the
+//! disaster, where only violations count, because it has no final scans. This check covers what
+//! spans the two.
+
+use super::serials::{Claim, claims_do_not_overlap};
+use crate::checks::evidence::Loss;
+use crate::checks::evidence::loss::LostSerials;
+use crate::checks::{Evidence, Finding, Invariant, Replay};
+use crate::history::RestoreFacts;
+use crate::model::serial_code::SerialCodes;
+use crate::model::{LoggedCommand, describe, order_text, series_text};
+
+/// The reasons with which a watcher's cursor from another history is refused.
+const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
+
+/// `claims` are those of the surviving history. Returns `None` if the run shows no restore.
+#[must_use]
+pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Claim]) -> Option<Finding> {
+    let mut finding = Finding::of(Invariant::Restore);
+    let Some(loss) = &evidence.loss else {
+        let (index, command) = replay.restore_commands.first()?;
+        finding
+            .violated(&[], Some(*index), || format!("there was no restore, but the log has: {}", describe::command(command)));
+        return Some(finding);
+    };
+    let all_claims = claims.iter().copied().chain(loss.serials.iter().map(Claim::from));
+    finding.checked += (claims.len() + loss.serials.len()) as u64;
+    finding.merge(claims_do_not_overlap(all_claims.collect()));
+    kept_history_is_the_old_one(&loss.restore, &mut finding);
+    log_records_the_restore(evidence, replay, &loss.restore, &mut finding);
+    gaps_are_as_ordered(evidence, &loss.restore, &mut finding);
+    gaps_are_as_announced(evidence, &loss.restore, &mut finding);
+    lost_serials_are_in_gaps(loss, &mut finding);
+    lost_serials_verify_as_such(evidence, loss, &mut finding);
+    lost_cursor_is_refused(&loss.restore, &mut finding);
+    if loss.new_issues == 0 {
+        finding.unsure("no issue was acknowledged after the restore");
+    }
+    Some(finding)
+}
+
+/// Each audit record contains the hash of the previous one, so equal hashes mean equal histories.
+fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
+    let (kept_through, announced) = (restore.announced.kept_through, &restore.announced.kept_audit_head);
+    if kept_through < restore.kept_at_least {
+        finding.violated(&[], Some(kept_through), || {
+            format!("the restore kept the log through index {kept_through}, but its source had {}", restore.kept_at_least)
+        });
+    }
+    for (cluster, head) in [("old", &restore.old_audit_head), ("new", &restore.new_audit_head)] {
+        finding.checked += 1;
+        match head {
+            Some(head) if head == announced => {}
+            Some(head) => finding.violated(&[], Some(kept_through), || {
+                format!(
+                    "the {cluster} cluster's audit record {kept_through} has the hash {head}, but {announced} was announced"
+                )
+            }),
+            None => finding.unsure(format!("the {cluster} cluster's audit record {kept_through} was not exported")),
+        }
+    }
+}
+
+/// The first command after the kept history is the one mark of the restore, and all serials are
+/// skipped before any client's command.
+fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &RestoreFacts, finding: &mut Finding) {
+    let (announced, log) = (&restore.announced, &evidence.log);
+    let restored_at = announced.restored_at_index;
+    if announced.cluster_id == announced.old_cluster_id {
+        finding.violated(&[], None, || format!("the restored cluster has the old id {}", announced.cluster_id));
+    }
+    if log.entry(restored_at).is_none() {
+        return finding.unsure(format!("the exported log lacks the restore's entry {restored_at}"));
+    }
+    let is_mark = |(index, command): &(u64, LoggedCommand)| {
+        let LoggedCommand::RecordRestore { old_cluster_id, .. } = command else { return false };
+        *index == restored_at && **old_cluster_id == *announced.old_cluster_id
+    };
+    let is_skip = |(_, command): &(u64, LoggedCommand)| matches!(command, LoggedCommand::SkipSerials { .. });
+    let commands = &replay.restore_commands;
+    let is_as_announced = commands.split_first().is_some_and(|(first, rest)| is_mark(first) && rest.iter().all(is_skip));
+    let last_index = commands.last().map_or(0, |(index, _)| *index);
+    let entries = (announced.kept_through.saturating_add(1)..=last_index).filter_map(|index| log.entry(index));
+    let since_kept: usize = entries.map(|entry| entry.commands as usize).sum();
+    finding.checked += 1;
+    if !is_as_announced || since_kept != commands.len() {
+        finding.violated(&[], Some(restored_at), || {
+            format!("the kept history is not followed by the restore's mark at index {restored_at} and its gaps alone")
+        });
+    }
+}
+
+/// A gap ends at the floor that the operator gave, or else seals its series.
+fn gaps_are_as_ordered(evidence: &Evidence, restore: &RestoreFacts, finding: &mut Finding) {
+    for (code, (first_number, capacity)) in &evidence.series {
+        let (series, series_end) = (series_text(*code), first_number.saturating_add(*capacity));
+        let ordered_end = restore.floors.get(&series).map_or(series_end, |floor| series_end.min(*floor));
+        for gap in restore.announced.gaps.iter().filter(|gap| gap.series == series && gap.first_number < gap.end_number) {
+            finding.checked += 1;
+            if (gap.end_number, gap.sealed) != (ordered_end, ordered_end == series_end) {
+                finding.violated(&[], None, || format!("the restore announced {gap:?}, but had to skip to {ordered_end}"));
+            }
+        }
+    }
+}
+
+/// The tool opens later series without a gap, so the announced gaps are all that a replica may have.
+fn gaps_are_as_announced(evidence: &Evidence, restore: &RestoreFacts, finding: &mut Finding) {
+    for (node, scan) in evidence.distinct_scans() {
+        let index = Some(scan.header.applied_index);
+        for series in &scan.series {
+            finding.checked += 1;
+            let code = &series.series_code;
+            let stored: Vec<_> = series.gaps.iter().map(|gap| gap.first_number..gap.end_number).collect();
+            let announced: Vec<_> = restore.announced.gaps_of(code).collect();
+            if stored != announced {
+                finding.violated(&[], index, || {
+                    format!("node {node}: series {code} has the gaps {stored:?}, but {announced:?} were announced")
+                });
+            }
+            // An empty gap need not be announced, so check that the series went on no lower.
+            let skipped: u64 = stored.iter().map(|gap| gap.end.saturating_sub(gap.start)).fold(0, u64::saturating_add);
+            let used = series.issued.saturating_add(series.voided).saturating_add(skipped);
+            let ordered = restore.floors.get(code).map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
+            let is_kept = series.opened.is_some_and(|opened| opened.log_index <= restore.announced.kept_through);
+            if is_kept && used < ordered.min(series.capacity) {
+                finding
+                    .violated(&[], index, || format!("node {node}: series {code} can still issue numbers that it had to skip"));
+            }
+        }
+    }
+}
+
+fn lost_issues(loss: &Loss) -> impl Iterator<Item = &LostSerials> {
+    loss.serials.iter().filter(|serials| serials.is_issue)
+}
+
+fn lost_serials_are_in_gaps(loss: &Loss, finding: &mut Finding) {
+    if lost_issues(loss).next().is_none() {
+        finding.unsure("no acknowledged issue was lost, so none could be issued again");
+    }
+    for lost in lost_issues(loss) {
+        finding.checked += 1;
+        let series = series_text(lost.series);
+        if !loss.restore.announced.gaps_of(&series).any(|gap| gap.start <= lost.first && lost.end <= gap.end) {
+            finding.violated(&[lost.op], None, || {
+                format!("serial {series}/{} of the lost order {} is in no announced gap", lost.first, order_text(lost.order))
+            });
+        }
+    }
+}
+
+fn lost_serials_verify_as_such(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
+    let codes = SerialCodes::from_hex(&evidence.facts.serial_key);
+    let mut verified = 0;
+    for verification in &loss.verifications {
+        let Some((series, number)) = codes.as_ref().and_then(|codes| codes.read(&verification.code)) else { continue };
+        let holds_it = |lost: &&LostSerials| lost.series == series && (lost.first..lost.end).contains(&number);
+        let Some(lost) = lost_issues(loss).find(holds_it) else { continue };
+        verified += 1;
+        if !verification.is_in_gap {
+            finding.violated(&[lost.op, verification.op], None, || {
+                format!("the lost serial {}/{number} was not verified as in a gap", series_text(series))
+            });
+        }
+    }
+    finding.checked += verified;
+    if verified == 0 {
+        finding.unsure("no lost serial was verified after the restore");
+    }
+}
+
+fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
+    let Some(refusal) = &restore.lost_cursor else { return finding.unsure("no cursor from the lost history was tried") };
+    finding.checked += 1;
+    let restored_at = restore.announced.restored_at_index;
+    if !CURSOR_REFUSALS.contains(&refusal.reason.as_str()) || refusal.restored_at_index != Some(restored_at) {
+        finding.violated(&[], Some(restored_at), || {
+            format!("a cursor from the lost history was not refused with the index of the restore: {refusal:?}")
+        });
+    }
+}
+
+/// The results of all checks on the cluster that the disaster destroyed.
+#[derive(Debug)]
+pub struct OldCluster {
+    pub findings: Vec<Finding>,
+    /// Why its log is incomplete.
+    pub hole: Option<String>,
+}
+
+/// Adds the old cluster's safety violations to the `findings` of the surviving history. A write
+/// that is missing from that history (V1) is also a loss that the restore did not announce.
+pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
+    let durability = findings.iter().find(|finding| finding.id == Invariant::Durability.id()).cloned().unwrap_or_default();
+    for finding in findings {
+        if let Some(old) = old.findings.iter().find(|old| old.id == finding.id) {
+            finding.merge(safety_violations(old, "in the old cluster", kept_through));
+        }
+        if finding.id == Invariant::Restore.id() {
+            finding.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
+            old.hole.iter().for_each(|hole| finding.unsure(format!("in the old cluster: {hole}")));
+        }
+    }
+}
+
+/// The report shows entries of the surviving log, so a violation cites none after `last_index`.
+fn safety_violations(of: &Finding, prefix: &str, last_index: u64) -> Finding {
+    let mut finding = Finding::default();
+    for shown in of.shown.iter().filter(|shown| !of.objectives.shown.contains(&shown.text)) {
+        let index = shown.log_index.filter(|index| *index <= last_index);
+        finding.violated(&shown.ops, index, || format!("{prefix}: {}", shown.text));
+    }
+    finding.violations = of.safety_violations();
+    finding
+}

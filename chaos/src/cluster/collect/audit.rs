@@ -1,0 +1,83 @@
+//! Reading of audit records, for the entries that a restore wrote. The new cluster's log is purged
+//! through them, so no other export has their commands.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, bail};
+use prost::Message;
+use tokio::time::timeout;
+
+use crate::cluster::Node;
+use crate::limits;
+use crate::proto::admin::logged_command::Command as Logged;
+use crate::proto::admin::{self, ExportAuditRequest, ExportAuditResponse, ExportLogResponse};
+use crate::proto::storage::audit_record::Body;
+use crate::proto::storage::command::Command as Stored;
+use crate::proto::storage::{self, AuditRecord, CommandBatch};
+
+/// The hash of each audit record from `from_index` on, in hexadecimal.
+pub(crate) async fn hashes(node: &Node, from_index: u64) -> anyhow::Result<BTreeMap<u64, String>> {
+    let mut hashes = BTreeMap::new();
+    let mut records = Export::open(node, from_index).await?;
+    while let Some(exported) = records.next().await? {
+        hashes.insert(exported.log_index, hash(&exported));
+    }
+    Ok(hashes)
+}
+
+/// The hash of the record at `kept_through`, and the entries that follow it. The last one that a
+/// restore writes is the new membership.
+pub(crate) async fn restore_entries(node: &Node, kept_through: u64) -> anyhow::Result<(String, Vec<ExportLogResponse>)> {
+    let mut records = Export::open(node, kept_through).await?;
+    let head =
+        records.next().await?.filter(|first| first.log_index == kept_through).context("the last kept record is missing")?;
+    let mut entries = Vec::new();
+    while let Some(exported) = records.next().await? {
+        let record = AuditRecord::decode(exported.record.as_slice()).context("decoding an audit record")?;
+        let term = record.position.map_or(0, |position| position.term);
+        let mut entry = ExportLogResponse { log_index: exported.log_index, term, ..ExportLogResponse::default() };
+        if let Some(Body::Commands(audited)) = &record.body {
+            let batch = CommandBatch::decode(audited.batch.as_slice()).context("decoding the commands of an audit record")?;
+            entry.proposed_at_ms = i64::try_from(batch.proposed_at_ms)?;
+            entry.commands = batch.commands.into_iter().map(logged).collect::<anyhow::Result<_>>()?;
+        }
+        entries.push(entry);
+        if matches!(record.body, Some(Body::Membership(_))) {
+            return Ok((hash(&head), entries));
+        }
+    }
+    bail!("no membership follows the kept history")
+}
+
+fn hash(exported: &ExportAuditResponse) -> String {
+    blake3::hash(&exported.record).to_hex().to_string()
+}
+
+/// A drill opens its series long before the disaster, so its restore has none to open.
+fn logged(stored: storage::Command) -> anyhow::Result<admin::LoggedCommand> {
+    let command = match stored.command {
+        Some(Stored::RecordRestore(restore)) => Logged::RecordRestore(admin::RecordRestore {
+            old_cluster_id: uuid::Uuid::from_slice(&restore.old_cluster_id).context("old_cluster_id")?.to_string(),
+            restored_at_ms: i64::try_from(restore.restored_at_ms)?,
+        }),
+        Some(Stored::SkipSerials(storage::SkipSerials { series_code, floor })) => {
+            Logged::SkipSerials(admin::SkipSerials { series_code, floor })
+        }
+        other => bail!("an unexpected command follows the kept history: {other:?}"),
+    };
+    Ok(admin::LoggedCommand { command: Some(command) })
+}
+
+/// One node's stream of audit records.
+struct Export(tonic::Streaming<ExportAuditResponse>);
+
+impl Export {
+    async fn open(node: &Node, from_index: u64) -> anyhow::Result<Self> {
+        let opened = timeout(limits::ADMIN_DEADLINE, node.admin().export_audit(ExportAuditRequest { from_index })).await??;
+        Ok(Self(opened.into_inner()))
+    }
+
+    async fn next(&mut self) -> anyhow::Result<Option<ExportAuditResponse>> {
+        Ok(timeout(limits::ADMIN_DEADLINE, self.0.message()).await??)
+    }
+}

@@ -1,0 +1,112 @@
+//! `restore.json`: what the restore command of a run announced, and what the tool knows besides.
+//!
+//! A run with a disaster has two clusters. `history.bin` has the calls to both, as they were
+//! answered. `log.bin`, `events.bin` and the scans are the new cluster's, from index 0. The log and
+//! the events of the old cluster are in files of their own.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::RunFolder;
+
+/// The output of `stampede backup restore` or `stampede recover apply`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Announcement {
+    pub cluster_id: String,
+    pub old_cluster_id: String,
+    /// The last log index that is kept of the old history.
+    pub kept_through: u64,
+    /// The hash of the audit record at `kept_through`, in hexadecimal.
+    pub kept_audit_head: String,
+    pub restored_at_index: u64,
+    pub gaps: Vec<AnnouncedGap>,
+}
+
+/// Serial numbers that the new cluster must never issue.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AnnouncedGap {
+    pub series: String,
+    pub first_number: u64,
+    /// Exclusive.
+    pub end_number: u64,
+    /// The gap reaches the end of its series.
+    pub sealed: bool,
+}
+
+impl Announcement {
+    /// The gaps of a series that are not empty.
+    pub fn gaps_of<'a>(&'a self, series: &'a str) -> impl Iterator<Item = Range<u64>> + 'a {
+        let gaps = self.gaps.iter().filter(move |gap| gap.series == series);
+        gaps.map(|gap| gap.first_number..gap.end_number).filter(|gap| !gap.is_empty())
+    }
+}
+
+/// The new cluster's response to a watcher that resumes in the lost history.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CursorRefusal {
+    /// Empty if the cluster accepted the cursor.
+    pub reason: String,
+    pub restored_at_index: Option<u64>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoreFacts {
+    pub announced: Announcement,
+    /// The floor that the command was given for a series. It had to seal all others.
+    pub floors: BTreeMap<String, u64>,
+    /// The backup or a survivor certainly had this log index.
+    pub kept_at_least: u64,
+    /// The old cluster's exported log has every entry that it had committed by this time.
+    pub exported_ns: u64,
+    /// The old nodes had exited long before this time, and the new ones started after it.
+    pub restored_ns: u64,
+    /// The hash of the audit record at `kept_through` in each cluster, if it exported that record.
+    pub old_audit_head: Option<String>,
+    pub new_audit_head: Option<String>,
+    /// `None` if the watcher had not passed `kept_through`, or got no definite response.
+    pub lost_cursor: Option<CursorRefusal>,
+}
+
+impl RestoreFacts {
+    /// Returns `None` for a run without a restore.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is damaged.
+    pub fn read(folder: &RunFolder) -> io::Result<Option<Self>> {
+        match std::fs::read(folder.restore()) {
+            Ok(text) => serde_json::from_slice(&text).map(Some).map_err(io::Error::other),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
+        std::fs::write(folder.restore(), serde_json::to_string_pretty(self).map_err(io::Error::other)?)
+    }
+}
+
+impl RunFolder {
+    /// [`RestoreFacts`].
+    #[must_use]
+    pub fn restore(&self) -> PathBuf {
+        self.root().join("restore.json")
+    }
+
+    /// As [`Self::log`], of the cluster that the disaster destroyed.
+    #[must_use]
+    pub fn old_log(&self) -> PathBuf {
+        self.root().join("old-log.bin")
+    }
+
+    /// As [`Self::events`], of the cluster that the disaster destroyed.
+    #[must_use]
+    pub fn old_events(&self) -> PathBuf {
+        self.root().join("old-events.bin")
+    }
+}

@@ -1,0 +1,128 @@
+//! Rules of a restore: the mark in the log, and the gaps of serial numbers that are never issued.
+
+use std::ops::Range;
+
+use super::ledger::{Ledger, Series};
+use super::reply::{Answer, Reply, executed, refused};
+use crate::history::{Place, SeriesCode};
+
+impl Series {
+    /// The number that the next issue starts with.
+    #[must_use]
+    pub fn next_number(&self) -> u64 {
+        let skipped: u64 = self.gaps.iter().map(|gap| gap.end - gap.start).sum();
+        self.first_number + self.given_out() + skipped
+    }
+
+    #[must_use]
+    pub fn is_in_gap(&self, number: u64) -> bool {
+        self.gaps.iter().any(|gap| gap.contains(&number))
+    }
+
+    /// Whether an order holds this number.
+    #[must_use]
+    pub fn has_issued(&self, number: u64) -> bool {
+        (self.first_number..self.next_number()).contains(&number) && !self.is_in_gap(number)
+    }
+
+    /// Numbers that can still be issued, reserved ones included.
+    pub(super) fn remaining(&self) -> u64 {
+        self.end_number().saturating_sub(self.next_number())
+    }
+
+    fn end_number(&self) -> u64 {
+        self.first_number.saturating_add(self.capacity)
+    }
+
+    /// Returns the new gap, which is empty unless `floor` is above the next number.
+    pub(super) fn skip_to(&mut self, floor: u64) -> Range<u64> {
+        let next = self.next_number();
+        let gap = next..floor.min(self.end_number()).max(next);
+        if !gap.is_empty() {
+            self.gaps.push(gap.clone());
+        }
+        gap
+    }
+}
+
+impl Ledger {
+    pub(super) fn record_restore(&mut self, place: Place) -> Reply {
+        self.restored_at_index = place.log_index;
+        executed(place, Answer::RestoreRecorded)
+    }
+
+    pub(super) fn skip_serials(&mut self, place: Place, code: SeriesCode, floor: u64) -> Reply {
+        let Some(series) = self.series.get_mut(&code) else { return refused(place, "SERIES_UNKNOWN", vec![]) };
+        let gap = series.skip_to(floor);
+        executed(place, Answer::SerialsSkipped { first_number: gap.start, end_number: gap.end })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{OrderState, PaymentName, PaymentOutcome, Request};
+    use crate::model::LoggedCommand;
+
+    const SERIES: SeriesCode = *b"A24";
+
+    fn apply(ledger: &mut Ledger, command: &LoggedCommand) -> Answer {
+        ledger.apply(Place { log_index: 7, offset: 0 }, 0, command).answer
+    }
+
+    fn send(ledger: &mut Ledger, request: Request) -> Answer {
+        apply(ledger, &LoggedCommand::Client(request))
+    }
+
+    fn open(series: SeriesCode) -> Request {
+        Request::OpenSeries { series, first_number: 100, capacity: 10, face_value_idr: 1, payment_window_ms: 1_000 }
+    }
+
+    fn pay(order: u8) -> Request {
+        let payment = PaymentName { gateway: "xendit".into(), payment_id: format!("p-{order}").into() };
+        Request::RecordPayment { payment, order: [order; 16], amount_idr: 2 }
+    }
+
+    /// Of the numbers 100 to 109, order 1 holds the first two, and order 2 has reserved two.
+    fn restored_with(floor: u64) -> (Ledger, Answer) {
+        let place = |order| Request::PlaceOrder { order: [order; 16], account: "a".into(), series: SERIES, quantity: 2 };
+        let mut ledger = Ledger::default();
+        for request in [open(SERIES), place(1), pay(1), place(2)] {
+            send(&mut ledger, request);
+        }
+        apply(&mut ledger, &LoggedCommand::RecordRestore { old_cluster_id: "old".into(), restored_at_ms: 0 });
+        let skipped = apply(&mut ledger, &LoggedCommand::SkipSerials { series: SERIES, floor });
+        (ledger, skipped)
+    }
+
+    #[test]
+    fn awaiting_order_is_issued_above_the_gap_if_enough_remains() {
+        for (floor, end_number, issued_from) in
+            [(0, 102, Some(102)), (108, 108, Some(108)), (109, 109, None), (110, 110, None), (999, 110, None)]
+        {
+            let (mut ledger, skipped) = restored_with(floor);
+            assert_eq!(skipped, Answer::SerialsSkipped { first_number: 102, end_number });
+            assert_eq!(ledger.series[&SERIES].gaps.is_empty(), end_number == 102);
+            let (outcome, state) = match issued_from {
+                Some(_) => (PaymentOutcome::Applied, OrderState::Issued),
+                None => (PaymentOutcome::NoStock, OrderState::AwaitingPayment),
+            };
+            let serials = issued_from.map(|first| (SERIES, first, 2));
+            assert_eq!(send(&mut ledger, pay(2)), Answer::Recorded { outcome, serials }, "floor {floor}");
+            assert_eq!(ledger.orders[&[2; 16]].state, state);
+        }
+    }
+
+    #[test]
+    fn only_a_new_series_needs_a_floor() {
+        let (mut ledger, _) = restored_with(110);
+        assert_eq!(send(&mut ledger, open(SERIES)), Answer::SeriesOpened);
+        assert_eq!(send(&mut ledger, open(*b"B24")), Answer::Refused { reason: "FLOOR_REQUIRED".into(), differs: vec![] });
+        let (series, first_number, capacity, face_value_idr, payment_window_ms) = (*b"B24", 100, 10, 1, 1_000);
+        let open =
+            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor: 103 };
+        assert_eq!(send(&mut ledger, open), Answer::SeriesOpened);
+        let opened = &ledger.series[&series];
+        assert_eq!((opened.next_number(), opened.is_in_gap(102), opened.has_issued(102)), (103, true, false));
+    }
+}

@@ -1,0 +1,219 @@
+//! Rehearsal of a disaster under load: the cluster is lost, and a new one is made from what is left.
+//!
+//! 1. The backup target is cut off, or a minority is stopped. The cluster goes on acknowledging
+//!    writes that neither gets.
+//! 2. The old cluster's log and events are put aside, its nodes are killed, and their disks wiped.
+//! 3. One node is restored, all are started, and `init` forms the new cluster.
+//! 4. The operator opens the successors of sealed series, and verifies lost serials.
+//!
+//! In the history it is one fault that hits every node. The checker gets the rest from
+//! [`RestoreFacts`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use anyhow::{Context, ensure};
+use tokio::time::{sleep, timeout};
+use tonic_types::StatusExt;
+
+use super::phases::Collectors;
+use crate::cluster::collect::{LogTail, audit};
+use crate::cluster::{Cluster, Node, RestoreSource};
+use crate::history::{CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder};
+use crate::limits;
+use crate::proto::admin::{ListSeriesRequest, WatchLedgerRequest};
+use crate::scenario::{Disaster, DisasterKind, Scenario};
+use crate::traffic::{Workload, restore};
+
+pub(super) struct Rehearsal<'a> {
+    pub(super) disaster: &'a Disaster,
+    /// Its number among the faults of the history.
+    pub(super) fault: u32,
+    pub(super) seed: u64,
+    pub(super) scenario: &'a Scenario,
+    pub(super) folder: &'a RunFolder,
+    pub(super) cluster: &'a Arc<Cluster>,
+    pub(super) market: &'a Workload,
+}
+
+/// What outlives the old cluster.
+struct Remains {
+    source: RestoreSource,
+    /// The source certainly has this log index.
+    index: u64,
+}
+
+/// What the tool took from the old cluster besides its log and events.
+struct LastExport {
+    at_ns: u64,
+    audit_hashes: BTreeMap<u64, String>,
+    cursor: WatchLedgerRequest,
+}
+
+impl Rehearsal<'_> {
+    /// Replaces the cluster, and the `collectors` with those of the new one.
+    ///
+    /// # Errors
+    /// A step failed, so there is no new cluster to check.
+    pub(super) async fn run(&self, collectors: &mut Collectors) -> anyhow::Result<()> {
+        let (cluster, nodes) = (self.cluster, self.nodes_in_turn());
+        let first = nodes[0];
+        let remains = match self.disaster.kind {
+            DisasterKind::LoseAll => self.back_up_and_cut_off(first).await?,
+            DisasterKind::LoseMajority => self.stop_minority(&nodes).await?,
+        };
+        sleep(self.disaster.lag.get()).await;
+        let exported = self.export_old_cluster(collectors, remains.index).await.context("exporting from the old cluster")?;
+        self.destroy().await?;
+
+        let floors = self.floors();
+        let (announced, ()) = tokio::join!(cluster.restore(first, &remains.source, &floors), self.wait_out_old_responses());
+        let announced = announced?;
+        let (kept_through, restored_ns) = (announced.kept_through, self.recorder().now_ns());
+        self.form_new_cluster(first).await?;
+        let (head, entries) =
+            audit::restore_entries(first, kept_through).await.context("reading the restore's audit records")?;
+        let log = LogTail::after_restore(self.folder, kept_through, &entries).context("starting the new cluster's log.bin")?;
+        *collectors = Collectors::following(log, self.scenario, cluster, self.recorder(), self.folder)?;
+
+        self.open_successors().await?;
+        nodes.iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
+        restore::verify_lost_serials(self.market, kept_through).await?;
+        let is_cursor_lost = exported.cursor.from_index > kept_through + 1;
+        let facts = RestoreFacts {
+            announced,
+            floors,
+            kept_at_least: remains.index,
+            exported_ns: exported.at_ns,
+            restored_ns,
+            old_audit_head: exported.audit_hashes.get(&kept_through).cloned(),
+            new_audit_head: Some(head),
+            lost_cursor: if is_cursor_lost { resume_watch(first, exported.cursor).await } else { None },
+        };
+        facts.write(self.folder).context("writing restore.json")
+    }
+
+    fn recorder(&self) -> &Recorder {
+        self.market.client.recorder()
+    }
+
+    /// All nodes, starting with the one that the seed chooses for the backup and the restore.
+    fn nodes_in_turn(&self) -> Vec<&Node> {
+        let mut nodes: Vec<&Node> = self.cluster.nodes().iter().collect();
+        let first = usize::try_from(self.seed % nodes.len() as u64).unwrap_or_default();
+        nodes.rotate_left(first);
+        nodes
+    }
+
+    fn record(&self, stage: FaultStage, node: &Node) -> anyhow::Result<()> {
+        let (at_ns, kind) = (self.recorder().now_ns(), self.disaster.kind.name().into());
+        let event = FaultEvent { at_ns, fault: self.fault, stage, kind, node: node.id(), role: NodeRole::Unknown, term: 0 };
+        Ok(self.recorder().record(Record::Fault(event))?)
+    }
+
+    /// The archive gets one `lag` in which to extend the backup.
+    async fn back_up_and_cut_off(&self, node: &Node) -> anyhow::Result<Remains> {
+        let index = read_index(node).await?;
+        node.back_up().await?;
+        sleep(self.disaster.lag.get()).await;
+        Ok(Remains { source: RestoreSource::Backup(node.cut_off_backups()?), index })
+    }
+
+    /// Stops the largest minority in order, so that each survivor keeps what it has applied.
+    async fn stop_minority(&self, nodes: &[&Node]) -> anyhow::Result<Remains> {
+        let (mut directories, mut index) = (Vec::new(), 0);
+        for node in &nodes[..(nodes.len() - 1) / 2] {
+            index = index.max(read_index(node).await?);
+            ensure!(node.stop()?, "node {} has exited", node.id());
+            self.record(FaultStage::Injected, node)?;
+            let exit = node.wait_down(limits::STOP_DEADLINE).await;
+            ensure!(exit.is_some_and(|exit| exit.is_success()), "node {} did not stop cleanly on SIGTERM", node.id());
+            self.record(FaultStage::Effective, node)?;
+            directories.push(node.move_data_aside()?);
+        }
+        Ok(Remains { source: RestoreSource::Survivors(directories), index })
+    }
+
+    /// The load goes on, so the export ends a moment before the cluster does.
+    async fn export_old_cluster(&self, collectors: &mut Collectors, audit_from: u64) -> anyhow::Result<LastExport> {
+        let node = self.cluster.nodes().iter().find(|node| node.is_running()).context("no node is running")?;
+        let audit_hashes = audit::hashes(node, audit_from).await.context("reading the audit records")?;
+        let at_ns = self.recorder().now_ns();
+        let index = read_index(node).await?;
+        let (log, events) = collectors.stop().await?;
+        let cursor = events.cursor();
+        let last_index = log.finish_early(node, index).await?;
+        events.finish(self.cluster, last_index).await?;
+        std::fs::rename(self.folder.log(), self.folder.old_log()).context("renaming log.bin")?;
+        std::fs::rename(self.folder.events(), self.folder.old_events()).context("renaming events.bin")?;
+        Ok(LastExport { at_ns, audit_hashes, cursor })
+    }
+
+    /// Kills the running nodes at once, and wipes their disks.
+    async fn destroy(&self) -> anyhow::Result<()> {
+        let running: Vec<&Node> = self.cluster.nodes().iter().filter(|node| node.is_running()).collect();
+        for node in &running {
+            node.kill().await?;
+            self.record(FaultStage::Injected, node)?;
+        }
+        for node in running {
+            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+            node.lose_disk()?;
+            self.record(FaultStage::Effective, node)?;
+        }
+        Ok(())
+    }
+
+    fn floors(&self) -> BTreeMap<String, u64> {
+        let series = self.scenario.traffic.series.iter().filter(|series| self.disaster.floors.contains(&series.code));
+        series.filter_map(|series| Some((series.code.clone(), self.market.records.as_ref()?.proven_floor(series)))).collect()
+    }
+
+    /// Also lets a call that was admitted just before the mark fail, while no node listens.
+    async fn wait_out_old_responses(&self) {
+        sleep(limits::RESTORE_QUIET / 2).await;
+        if let Some(records) = &self.market.records {
+            records.mark_cluster_lost();
+        }
+        sleep(limits::RESTORE_QUIET / 2).await;
+    }
+
+    async fn form_new_cluster(&self, restored: &Node) -> anyhow::Result<()> {
+        for node in self.cluster.nodes() {
+            node.start().await?;
+        }
+        for node in self.cluster.nodes() {
+            node.wait_ready(limits::READY_DEADLINE).await?;
+        }
+        restored.init_restored().await
+    }
+
+    async fn open_successors(&self) -> anyhow::Result<()> {
+        let traffic = &self.scenario.traffic;
+        for sealed in &traffic.series {
+            if let Some(code) = self.disaster.successors.get(&sealed.code) {
+                restore::open_successor(self.market, sealed, code, traffic.payment_window).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Makes a linearizable read. The node has then applied the returned index, which is at least that
+/// of every write acknowledged before.
+async fn read_index(node: &Node) -> anyhow::Result<u64> {
+    let read = async {
+        let listed = timeout(limits::ADMIN_DEADLINE, node.admin().list_series(ListSeriesRequest {})).await??;
+        listed.into_inner().mark.map(|mark| mark.read_index).context("the response has no index")
+    };
+    read.await.with_context(|| format!("reading from node {}", node.id()))
+}
+
+/// Returns `None` if the node gives no definite response.
+async fn resume_watch(node: &Node, cursor: WatchLedgerRequest) -> Option<CursorRefusal> {
+    let first_message = async { node.admin().watch_ledger(cursor).await?.into_inner().message().await };
+    let Err(status) = timeout(limits::ADMIN_DEADLINE, first_message).await.ok()? else { return Some(CursorRefusal::default()) };
+    let info = status.get_details_error_info()?;
+    let restored_at_index = info.metadata.get("restored_at_index").and_then(|index| index.parse().ok());
+    Some(CursorRefusal { reason: info.reason, restored_at_index })
+}

@@ -1,0 +1,44 @@
+//! The `[disaster]` table: the loss of the whole cluster, and how the operator goes on from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::Span;
+
+/// Unlike a fault, a disaster cannot be undone: a new cluster replaces the old one.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Disaster {
+    pub kind: DisasterKind,
+    /// From the start of the fault phase. It waits until the last fault is undone.
+    pub at: Span,
+    /// How long the cluster acknowledges writes that its backup or its survivors do not get.
+    pub lag: Span,
+    /// Series for which the operator proves a floor. All others are sealed.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub floors: BTreeSet<String>,
+    /// For a sealed series, the code of a new one that its buyers turn to.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub successors: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DisasterKind {
+    /// Every disk is lost, and the cluster is restored from a backup and its archive.
+    LoseAll,
+    /// The disks of a majority are lost, and the cluster is recovered from the others.
+    LoseMajority,
+}
+
+impl DisasterKind {
+    /// Its name in scenarios, and as a fault in the history.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::LoseAll => "lose-all",
+            Self::LoseMajority => "lose-majority",
+        }
+    }
+}

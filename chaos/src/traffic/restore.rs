@@ -1,0 +1,144 @@
+//! The clients' side of a restore: what they know without the ledger, and the operator's calls to
+//! the new cluster.
+//!
+//! Buyers, the provider and the clerk are not told of the restore. They retry into the new cluster
+//! whatever they were doing.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anyhow::{Context, ensure};
+use parking_lot::Mutex;
+
+use super::plan::Buyer;
+use super::{Workload, operator};
+use crate::history::{
+    Consistency, HistoryClosed, Outcome, Purpose, Request, SerialsSeen, SeriesCode, WriteAnswer, Written, series_code,
+};
+use crate::limits;
+use crate::scenario::{Series, Span};
+
+/// A series that only the lost history could have opened.
+const UNKNOWN_SERIES: SeriesCode = *b"ZZZ";
+
+/// What the clients have sent to the old cluster, and received from it.
+#[derive(Default)]
+pub(crate) struct ClientRecords {
+    cluster_is_lost: AtomicBool,
+    /// Stamps that were ordered, by series. A repeated order counts again.
+    ordered: Mutex<BTreeMap<SeriesCode, u64>>,
+    /// Acknowledged issues, each with its log index.
+    issues: Mutex<Vec<(u64, SerialsSeen)>>,
+    successors: Mutex<BTreeMap<SeriesCode, SeriesCode>>,
+}
+
+impl ClientRecords {
+    pub(super) fn is_before_disaster(&self) -> bool {
+        !self.cluster_is_lost.load(Ordering::SeqCst)
+    }
+
+    /// Call this once the old nodes have exited and their last responses have arrived.
+    pub(crate) fn mark_cluster_lost(&self) {
+        self.cluster_is_lost.store(true, Ordering::SeqCst);
+    }
+
+    pub(super) fn note_request(&self, request: &Request) {
+        if let Request::PlaceOrder { series, quantity, .. } = request {
+            *self.ordered.lock().entry(*series).or_default() += u64::from(*quantity);
+        }
+    }
+
+    pub(super) fn note_response(&self, outcome: &Outcome) {
+        if let Outcome::Written(Written { receipt, answer: WriteAnswer::Recorded { serials: Some(serials), .. } }) = outcome
+            && self.is_before_disaster()
+        {
+            self.issues.lock().push((receipt.place.log_index, serials.clone()));
+        }
+    }
+
+    /// A deliberate conflict is refused only if the ledger has the original. If that was lost, the
+    /// ledger would rightly accept money that the provider never moved.
+    pub(super) fn forbids(&self, purpose: Purpose, request: &Request) -> bool {
+        let moves_money = matches!(request, Request::RecordPayment { .. } | Request::SettleRefund { .. });
+        purpose == Purpose::Conflict && moves_money && !self.is_before_disaster()
+    }
+
+    /// A number above all that the old cluster issued: it allocates consecutively, and no more
+    /// stamps than were ordered.
+    pub(crate) fn proven_floor(&self, series: &Series) -> u64 {
+        let ordered = series_code(&series.code).and_then(|code| self.ordered.lock().get(&code).copied());
+        series.first_number + ordered.unwrap_or(0).min(series.capacity)
+    }
+
+    /// The first and the last serial of some issues after `kept_through`, spread evenly.
+    fn sample_lost_serials(&self, kept_through: u64) -> Vec<(SeriesCode, u64)> {
+        let issues = self.issues.lock();
+        let lost: Vec<&SerialsSeen> = issues.iter().filter(|(index, _)| *index > kept_through).map(|(_, seen)| seen).collect();
+        let stride = lost.len().div_ceil(limits::LOST_ISSUES_VERIFIED_MAX).max(1);
+        let ends = |seen: &SerialsSeen| {
+            [0, seen.quantity.saturating_sub(1)].map(|at| (seen.series, seen.first_number + u64::from(at)))
+        };
+        lost.into_iter().step_by(stride).flat_map(ends).collect()
+    }
+}
+
+impl Workload {
+    /// Sends the buyer of a sealed series to its successor, once that is open.
+    pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
+        let successor = self.records.as_ref().and_then(|records| records.successors.lock().get(&buyer.series).copied());
+        Buyer { series: successor.unwrap_or(buyer.series), ..buyer }
+    }
+}
+
+/// Opens a series with the terms of a sealed one. The first request has no floor, and must be
+/// refused.
+///
+/// # Errors
+/// The series is not open afterwards.
+pub(crate) async fn open_successor(market: &Workload, sealed: &Series, code: &str, window: Span) -> anyhow::Result<()> {
+    let (old, series) = series_code(&sealed.code).zip(series_code(code)).context("a series code must have three characters")?;
+    let Series { first_number, capacity, .. } = *sealed;
+    let (face_value_idr, payment_window_ms) = (i64::from(sealed.face_value_idr), i64::try_from(window.ms())?);
+    let without_floor = Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
+    operator::send(market, Purpose::Conflict, without_floor).await?;
+    // The old cluster never had this code.
+    let floor = first_number;
+    let open = Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor };
+    let outcome = operator::send(market, Purpose::Traffic, open).await?;
+    ensure!(matches!(outcome, Some(Outcome::Written(_))), "series {code} could not be opened: {outcome:?}");
+    if let Some(records) = &market.records {
+        records.successors.lock().insert(old, series);
+    }
+    Ok(())
+}
+
+/// Verifies a sample of the lost serials, and a genuine code of a series that the ledger lacks.
+///
+/// # Errors
+/// The history can no longer be written.
+pub(crate) async fn verify_lost_serials(market: &Workload, kept_through: u64) -> Result<(), HistoryClosed> {
+    let lost = market.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
+    for (series, number) in lost.chain([(UNKNOWN_SERIES, 1)]) {
+        let code = market.codes.code(series, number).into();
+        let verify = Request::VerifySerial { code, consistency: Consistency::Linearizable, document: None };
+        operator::send(market, Purpose::Traffic, verify).await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::Share;
+
+    #[test]
+    fn floor_is_above_every_ordered_stamp_and_within_the_series() {
+        let series = Series { code: "EM1".into(), first_number: 100, capacity: 10, face_value_idr: 1, share: Share::default() };
+        let records = ClientRecords::default();
+        let floors = [(b"EM1", 3), (b"EM2", 5), (b"EM1", 4), (b"EM1", 4)].map(|(code, quantity)| {
+            records.note_request(&Request::PlaceOrder { order: [1; 16], account: "a".into(), series: *code, quantity });
+            records.proven_floor(&series)
+        });
+        assert_eq!(floors, [103, 103, 107, 110]);
+    }
+}
