@@ -1,6 +1,7 @@
 //! Generates the drill's own client from the published protocol files; nothing of the stampede library is linked.
 
-/// The client, admin and drill protocols, and the storage format, in which audit records are exported.
+/// The client, admin and drill protocols, and the storage format, in which audit records are
+/// exported.
 const FILES: [&str; 4] = [
     "stampede/v1/issuance.proto",
     "stampede/admin/v1/admin.proto",

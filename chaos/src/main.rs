@@ -137,8 +137,10 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
                 say!("this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos doctor` for details");
                 return Ok(Exit::Inconclusive);
             }
-            let named = arguments.node_binary.map(|path| format!(" --node-binary {}", path.display())).unwrap_or_default();
-            (Nodes::Started(Binaries::sound(node, tool)), named)
+            let previous = arguments.previous_binary.as_deref().map(|path| find_node_binary(Some(path), &tool)).transpose()?;
+            let flags = [("node", arguments.node_binary), ("previous", arguments.previous_binary)].into_iter();
+            let named = flags.filter_map(|(name, path)| Some(format!(" --{name}-binary {}", path?.display()))).collect();
+            (Nodes::Started(Binaries { previous, ..Binaries::sound(node, tool) }), named)
         }
     };
     let seed = arguments.seed.unwrap_or_else(new_seed);

@@ -192,6 +192,10 @@ pub(crate) struct RunArguments {
     /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
+    /// The stampede program from which an upgrade starts (default: the same program, limited to
+    /// feature level 0, which needs a build with drill-controls).
+    #[arg(long, conflicts_with = "cluster")]
+    pub(crate) previous_binary: Option<PathBuf>,
     /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]
     pub(crate) plain: bool,

@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
@@ -43,6 +44,8 @@ pub(super) struct LocalProcess {
     pub(super) files: Files,
     pub(super) resources: NodeResources,
     pub(super) journal: Journal,
+    /// The node starts with the program from which an upgrade starts.
+    pub(super) has_previous_program: AtomicBool,
 }
 
 impl LocalProcess {
@@ -76,7 +79,8 @@ impl LocalProcess {
         environment: &[(&str, &str)],
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
-        let mut command = self.binaries.node_command();
+        let is_previous = self.has_previous_program.load(Ordering::Relaxed);
+        let mut command = if is_previous { self.binaries.previous_command() } else { self.binaries.node_command() };
         command
             .envs(environment.iter().copied())
             // The node stops when the tool dies, even before the watchdog knows its process id.

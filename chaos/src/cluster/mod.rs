@@ -158,7 +158,8 @@ impl Cluster {
             let files = Files { config: directory.join("node.toml"), metrics: member.metrics(), directory, data };
             std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
             let (address, own) = (member.address(Dialer::to(namespace.as_ref())), NodeResources { disk, namespace, group });
-            let local = LocalProcess { binaries: binaries.clone(), files, resources: own, journal: journal.clone() };
+            let (binaries, has_previous_program) = (binaries.clone(), scenario.faults.upgrade().into());
+            let local = LocalProcess { binaries, files, resources: own, journal: journal.clone(), has_previous_program };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
         let name = "drill".to_owned();

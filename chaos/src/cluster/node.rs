@@ -9,6 +9,7 @@
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -102,6 +103,21 @@ impl Node {
     #[must_use]
     pub fn is_local(&self) -> bool {
         matches!(self.control, Control::Local(_))
+    }
+
+    /// Whether the node starts with the program from which an upgrade starts.
+    #[must_use]
+    pub fn has_previous_program(&self) -> bool {
+        self.local().is_ok_and(|local| local.has_previous_program.load(Ordering::Relaxed))
+    }
+
+    /// Chooses the previous or the new program for the node's next starts.
+    ///
+    /// # Errors
+    /// The node is external.
+    pub fn install_program(&self, previous: bool) -> anyhow::Result<()> {
+        self.local()?.has_previous_program.store(previous, Ordering::Relaxed);
+        Ok(())
     }
 
     #[must_use]

@@ -21,12 +21,15 @@ pub struct Binaries {
     pub planted_bug: Option<u8>,
     /// This tool, for its `watchdog` command.
     pub tool: PathBuf,
+    /// The `stampede` from which an upgrade starts. With `None`, `node` stands in for it, limited
+    /// to feature level 0, which needs `drill-controls`.
+    pub previous: Option<PathBuf>,
 }
 
 impl Binaries {
     #[must_use]
     pub fn sound(node: PathBuf, tool: PathBuf) -> Self {
-        Self { node, planted_bug: None, tool }
+        Self { node, planted_bug: None, tool, previous: None }
     }
 
     /// The shell command for this tool, prefixed with the current planted bug, if any.
@@ -44,7 +47,18 @@ impl Binaries {
 
     /// A command that runs the node binary.
     pub(super) fn node_command(&self) -> Command {
-        let mut command = Command::new(&self.node);
+        self.command_of(&self.node)
+    }
+
+    /// A command that runs the program from which an upgrade starts.
+    pub(super) fn previous_command(&self) -> Command {
+        let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
+        command.envs(self.previous.is_none().then_some(("STAMPEDE_LEVEL_CAP", "0")));
+        command
+    }
+
+    fn command_of(&self, program: &Path) -> Command {
+        let mut command = Command::new(program);
         // The same setting as in the systemd unit and the container image.
         command.env("MIMALLOC_PURGE_DELAY", "60000");
         command.envs(self.planted_bug.map(|number| (PLANTED_BUG_VARIABLE, number.to_string())));

@@ -23,6 +23,7 @@ pub mod plan;
 mod resource_limits;
 mod schedule;
 mod target;
+mod upgrades;
 
 use std::time::Duration;
 
@@ -156,6 +157,8 @@ impl Injection<'_> {
             FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
             FaultEffect::Drains => self.drain(single_target(targets)?, problems).await,
             FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
+            FaultEffect::ChangesPrograms => self.change_program(single_target(targets)?, problems).await,
+            FaultEffect::RaisesLevel => self.finalize_upgrade(single_target(targets)?).await,
             FaultEffect::StopsNotices | FaultEffect::SlowsNotices => self.withhold_notifications(targets).await,
             FaultEffect::WrongsClocks => self.skew_clocks(targets).await,
             FaultEffect::LimitsCpu => self.limit_cpu(targets).await,

@@ -10,6 +10,7 @@ use crate::cluster::Cluster;
 use crate::history::{NodeRole, wire};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, NodeRole as WireRole};
+use crate::scenario::{FaultEffect, FaultKind};
 
 /// How often to look for a target.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -22,6 +23,12 @@ pub(super) struct Target {
     pub(super) term: u64,
 }
 
+impl Target {
+    fn of((node, status): &(u16, GetStatusResponse)) -> Self {
+        Self { node: *node, role: wire::node_role(status.role), term: status.term }
+    }
+}
+
 pub(super) fn nodes(targets: &[Target]) -> Vec<u16> {
     targets.iter().map(|target| target.node).collect()
 }
@@ -32,7 +39,7 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
         if let Some(statuses) = all_statuses(cluster).await {
-            let targets: Vec<Vec<Target>> = faults.iter().map(|fault| choose(fault, &statuses)).collect();
+            let targets: Vec<Vec<Target>> = faults.iter().map(|fault| choose_in(cluster, fault, &statuses)).collect();
             if targets.iter().all(|targets| !targets.is_empty()) {
                 return targets;
             }
@@ -42,6 +49,16 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Like [`choose`], but a change of program goes to a node that has the other one, the leader last.
+fn choose_in(cluster: &Cluster, fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
+    if fault.kind.hurt() != FaultEffect::ChangesPrograms || leader(statuses).is_none() {
+        return choose(fault, statuses);
+    }
+    let is_upgrade = fault.kind == FaultKind::UpgradeNode;
+    let eligible = statuses.iter().filter(|(node, _)| cluster.node(*node).has_previous_program() == is_upgrade);
+    eligible.map(Target::of).min_by_key(|target| target.role == NodeRole::Leader).into_iter().collect()
 }
 
 /// The status of every node, or `None` if one does not respond.
@@ -59,12 +76,7 @@ pub(super) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatus
 /// Returns no targets if there is no leader: a fault in a cluster that is already down shows
 /// nothing.
 pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
-    let target = |(node, status): &(u16, GetStatusResponse)| Target {
-        node: *node,
-        role: wire::node_role(status.role),
-        term: status.term,
-    };
-    let all: Vec<Target> = statuses.iter().map(target).collect();
+    let all: Vec<Target> = statuses.iter().map(Target::of).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
     let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else { return Vec::new() };
     let among: Vec<Target> = match fault.kind.role() {
@@ -97,7 +109,7 @@ pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::{FaultKind, Parameters};
+    use crate::scenario::Parameters;
 
     fn status(node: u16, role: WireRole, term: u64) -> (u16, GetStatusResponse) {
         (node, GetStatusResponse { role: role.into(), term, ..Default::default() })

@@ -1,4 +1,5 @@
-//! Rehearsal of a disaster under load: the cluster is lost, and a new one is made from what is left.
+//! Rehearsal of a disaster under load: the cluster is lost, and a new one is made from what is
+//! left.
 //!
 //! 1. The backup target is cut off, or a minority is stopped. The cluster goes on acknowledging
 //!    writes that neither gets.

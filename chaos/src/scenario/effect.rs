@@ -56,6 +56,10 @@ pub enum FaultEffect {
     Drains,
     /// Starts processes with a wrong id or data directory, then correctly once they have refused.
     StartsWrongly,
+    /// Stops processes, and restarts them with the other of two programs. It is not undone.
+    ChangesPrograms,
+    /// Raises the cluster's feature level. It cannot be undone.
+    RaisesLevel,
     /// Withholds payment notifications, then sends them all at once.
     StopsNotices,
     /// Delays payment notifications.
@@ -95,6 +99,8 @@ impl FaultEffect {
             | Self::EndsStarts
             | Self::Drains
             | Self::StartsWrongly
+            | Self::ChangesPrograms
+            | Self::RaisesLevel
             | Self::LimitsMemory
             | Self::LimitsDescriptors => ExclusionGroup::Processes,
             Self::StopsNotices | Self::SlowsNotices => ExclusionGroup::Provider,

@@ -65,6 +65,12 @@ impl Faults {
         })
     }
 
+    /// Whether the nodes start with the previous program.
+    #[must_use]
+    pub fn upgrade(&self) -> bool {
+        self.kinds().any(|kind| kind == FaultKind::UpgradeNode)
+    }
+
     pub(crate) fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         let timed = self.random.iter().map(|one| one.kind).chain(self.at.iter().map(|one| one.kind));
         timed.chain(self.when.iter().flat_map(|when| when.faults.iter().map(|one| one.kind)))

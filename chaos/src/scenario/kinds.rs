@@ -157,6 +157,12 @@ kinds! {
     /// Starts a follower on a backup that lacks entries which it has since acknowledged. It must
     /// exit.
     OldDiskFollower "old-disk-follower" StartsWrongly "follower" 3;
+    /// SIGTERM to a node that runs the previous program, which restarts with the new one.
+    UpgradeNode "upgrade-node" ChangesPrograms "" 3;
+    /// SIGTERM to a node that runs the new program, which restarts with the previous one.
+    RollBackNode "roll-back-node" ChangesPrograms "" 3;
+    /// Raises the feature level, which ends an upgrade.
+    FinalizeUpgrade "finalize-upgrade" RaisesLevel "leader" 3;
     /// The payment provider takes payments and withholds its notifications, then sends them all at
     /// once.
     ProviderDown "provider-down" StopsNotices "" 1;
@@ -187,13 +193,14 @@ impl FaultKind {
                 | FaultEffect::TearsLogs
                 | FaultEffect::EndsStarts
                 | FaultEffect::StartsWrongly
+                | FaultEffect::ChangesPrograms
         )
     }
 
     /// Whether the targets get SIGTERM, and must exit with 0.
     #[must_use]
     pub const fn is_orderly(self) -> bool {
-        matches!(self, Self::StopLeader | Self::StopFollower)
+        matches!(self, Self::StopLeader | Self::StopFollower | Self::UpgradeNode | Self::RollBackNode)
     }
 
     /// Whether the targets are unavailable to the other nodes while the fault lasts. All other
@@ -210,6 +217,7 @@ impl FaultKind {
                     | FaultEffect::LowersDisks
                     | FaultEffect::SlowsDisks
                     | FaultEffect::Drains
+                    | FaultEffect::RaisesLevel
                     | FaultEffect::StopsNotices
                     | FaultEffect::SlowsNotices
             )
@@ -236,7 +244,8 @@ impl FaultKind {
         match self {
             Self::KillMinority | Self::IsolateMinority => minority,
             Self::KillMajority => nodes - minority,
-            _ if self.role().is_empty() && !matches!(self, Self::Bridge) => nodes,
+            Self::Bridge | Self::UpgradeNode | Self::RollBackNode => 1,
+            _ if self.role().is_empty() => nodes,
             _ => 1,
         }
     }

@@ -86,6 +86,7 @@ pub const BUILT_IN: [(&str, &str); 39] = [
     ("restart-all", include_str!("../../scenarios/restart-all.toml")),
     ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
     ("rolling-restart", include_str!("../../scenarios/rolling-restart.toml")),
+    ("rolling-upgrade", include_str!("../../scenarios/rolling-upgrade.toml")),
     ("slow-client-deadlines", include_str!("../../scenarios/slow-client-deadlines.toml")),
     ("slow-link", include_str!("../../scenarios/slow-link.toml")),
     ("smoke", include_str!("../../scenarios/smoke.toml")),

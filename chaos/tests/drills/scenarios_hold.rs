@@ -98,6 +98,29 @@ fn kill_during_leadership_transfer_loses_nothing() {
 }
 
 #[test]
+fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
+    let _machine = shared();
+    let faults = r#"
+        [faults]
+        at = [
+            { kind = "upgrade-node", at = "100ms", lasts = "200ms" },
+            { kind = "upgrade-node", at = "2s", lasts = "200ms" },
+            { kind = "kill-leader", at = "4s", lasts = "200ms" },
+            { kind = "roll-back-node", at = "7s", lasts = "200ms" },
+            { kind = "upgrade-node", at = "9s", lasts = "200ms" },
+            { kind = "upgrade-node", at = "11s", lasts = "200ms" },
+            { kind = "finalize-upgrade", at = "14s", lasts = "100ms" },
+        ]
+        [required]
+        upgrade-node = 4
+        kill-leader = 1
+        roll-back-node = 1
+        finalize-upgrade = 1
+    "#;
+    drill("16s", faults);
+}
+
+#[test]
 fn power_cuts_lose_nothing() {
     let _machine = shared();
     if !has_disks() {

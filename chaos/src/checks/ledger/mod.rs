@@ -1,4 +1,5 @@
-//! Checks of the ledger: durability, serials, stock, money, expiry and restores (V1 to V7, V18, V24).
+//! Checks of the ledger: durability, serials, stock, money, expiry and restores (V1 to V7, V18,
+//! V24).
 
 pub mod accounting;
 pub mod durability;

@@ -107,7 +107,8 @@ fn gaps_are_as_ordered(evidence: &Evidence, restore: &RestoreFacts, finding: &mu
     }
 }
 
-/// The tool opens later series without a gap, so the announced gaps are all that a replica may have.
+/// The tool opens later series without a gap, so the announced gaps are all that a replica may
+/// have.
 fn gaps_are_as_announced(evidence: &Evidence, restore: &RestoreFacts, finding: &mut Finding) {
     for (node, scan) in evidence.distinct_scans() {
         let index = Some(scan.header.applied_index);

@@ -232,7 +232,7 @@ enum SearchResult {
 
 fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interrupt) -> anyhow::Result<SearchResult> {
     let node = options.planted.clone();
-    let binaries = Binaries { node, planted_bug: Some(bug.number), tool: options.sound.tool.clone() };
+    let binaries = Binaries { node, planted_bug: Some(bug.number), ..options.sound.clone() };
     let start = Instant::now();
     let mut last = None;
     for seed in (first_seed..).take(usize::try_from(options.seeds).unwrap_or(usize::MAX)) {

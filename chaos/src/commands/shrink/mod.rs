@@ -266,7 +266,7 @@ mod tests {
     }
 
     fn planted() -> Binaries {
-        Binaries { node: "node".into(), planted_bug: Some(5), tool: "tool".into() }
+        Binaries { node: "node".into(), planted_bug: Some(5), tool: "tool".into(), previous: None }
     }
 
     fn file_of(tally: Tally) -> String {

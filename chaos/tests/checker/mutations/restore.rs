@@ -1,5 +1,5 @@
-//! Runs with a restore. V24 checks what spans the two clusters, and the other checks excuse only the
-//! announced loss.
+//! Runs with a restore. V24 checks what spans the two clusters, and the other checks excuse only
+//! the announced loss.
 
 use stampede_chaos::proto::admin;
 
