@@ -48,7 +48,7 @@ impl PriorityClass {
     pub(crate) fn of(commands: &[Command]) -> Self {
         match commands {
             all if all.iter().all(is_confirmation) => Self::Confirmation,
-            [Command::PlaceOrder { .. }] => Self::NewOrder,
+            [one] if places_order(one) => Self::NewOrder,
             [_] => Self::Stamping,
             several if several.iter().any(is_confirmation) => Self::NewOrder,
             _ => Self::Batch,
@@ -59,7 +59,7 @@ impl PriorityClass {
     pub(super) fn of_forwarded(commands: &[Command]) -> Self {
         if commands.iter().all(is_confirmation) {
             Self::Confirmation
-        } else if commands.iter().any(|command| matches!(command, Command::PlaceOrder { .. })) {
+        } else if commands.iter().any(places_order) {
             Self::NewOrder
         } else {
             Self::Stamping
@@ -96,12 +96,16 @@ impl PriorityClass {
 /// Whether the request is rejected when disk space is low: it places orders and carries no
 /// confirmation. Orders that come with a payment are admitted with it.
 pub(super) fn is_new_work(commands: &[Command]) -> bool {
-    let places = |command: &Command| matches!(command, Command::PlaceOrder { .. });
-    commands.iter().any(places) && !commands.iter().any(is_confirmation)
+    commands.iter().any(places_order) && !commands.iter().any(is_confirmation)
+}
+
+fn places_order(command: &Command) -> bool {
+    matches!(command.action(), Command::PlaceOrder { .. })
 }
 
 fn is_confirmation(command: &Command) -> bool {
     match command {
+        Command::Attributed(attributed) => is_confirmation(&attributed.1),
         Command::RecordPayment { .. }
         | Command::SettleRefund { .. }
         | Command::OpenSeries(_)

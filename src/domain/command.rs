@@ -1,5 +1,6 @@
 //! Ledger commands. Every command is idempotent by its natural id.
 
+use super::caller::Caller;
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::policy::PolicyTerms;
@@ -55,16 +56,35 @@ pub enum Command {
         series: SeriesCode,
         floor: u64,
     },
+    /// A command together with its authenticated caller, whose rights the ledger checks.
+    Attributed(Box<(Caller, Self)>),
 }
 
 impl Command {
+    /// Names the caller of the command.
+    #[must_use]
+    pub fn given_by(self, caller: Caller) -> Self {
+        Self::Attributed(Box::new((caller, self)))
+    }
+
+    #[must_use]
+    pub fn caller(&self) -> Option<&Caller> {
+        if let Self::Attributed(attributed) = self { Some(&attributed.0) } else { None }
+    }
+
+    /// The command without its caller.
+    #[must_use]
+    pub fn action(&self) -> &Self {
+        if let Self::Attributed(attributed) = self { &attributed.1 } else { self }
+    }
+
     /// The lowest feature level that has this command. Below it, the command never enters the log.
     #[must_use]
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
-            Self::RecordRestore { .. } | Self::SkipSerials { .. } => FeatureLevel::ONE,
+            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::Attributed(_) => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

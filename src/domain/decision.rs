@@ -87,6 +87,8 @@ pub enum Outcome {
 pub enum Refusal {
     #[error("the command needs a higher feature level: upgrade every node, then run `stampede upgrade finalize`")]
     LevelTooLow,
+    #[error("the caller's role does not allow this command")]
+    NotPermitted,
     /// The id was used for a different request. `field` is the first that differs.
     #[error("the series exists with a different {field}")]
     SeriesReused { field: &'static str },
@@ -139,6 +141,7 @@ impl Refusal {
     pub const fn reason(self) -> &'static str {
         match self {
             Self::LevelTooLow => "LEVEL_TOO_LOW",
+            Self::NotPermitted => "NOT_PERMITTED",
             Self::SeriesReused { .. } => "SERIES_REUSED",
             Self::OrderIdReused { .. } => "ORDER_ID_REUSED",
             Self::PaymentIdReused { .. } => "PAYMENT_ID_REUSED",
@@ -167,6 +170,7 @@ impl Refusal {
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {
         let all = [
             Self::LevelTooLow,
+            Self::NotPermitted,
             Self::SeriesReused { field },
             Self::OrderIdReused { field },
             Self::PaymentIdReused { field },
@@ -209,7 +213,8 @@ impl Refusal {
             | Self::OrderNotIssued
             | Self::VoidWindowClosed
             | Self::PolicyVersionSkipped => true,
-            Self::SeriesReused { .. }
+            Self::NotPermitted
+            | Self::SeriesReused { .. }
             | Self::OrderIdReused { .. }
             | Self::PaymentIdReused { .. }
             | Self::RefundReused { .. }

@@ -42,6 +42,7 @@
 // `tests/tidy.rs` bans the float types by name. This lint catches floats whose type is inferred.
 #![deny(clippy::float_arithmetic)]
 
+pub mod caller;
 pub mod command;
 pub mod commands;
 pub mod decision;
@@ -59,6 +60,7 @@ pub mod series;
 pub mod stamping;
 pub mod totals;
 
+pub use caller::{Caller, Credential, Role};
 pub use command::Command;
 pub use commands::{apply, apply_at_level, clamp_time};
 pub use decision::{Change, Decision, Outcome, Refusal, Reply};

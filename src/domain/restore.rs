@@ -27,7 +27,7 @@ impl Discarded {
     /// Takes note of a command that was executed with `outcome`.
     pub fn note(&mut self, command: &Command, outcome: &Outcome) {
         self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
-        let (series, next) = match (command, outcome) {
+        let (series, next) = match (command.action(), outcome) {
             (Command::OpenSeries(terms), Outcome::SeriesOpened) => {
                 self.opened.insert(terms.code(), terms.clone());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))

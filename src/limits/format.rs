@@ -50,3 +50,9 @@ pub const NODE_ID_MAX: u64 = u32::MAX as u64;
 pub const BATCH_COMMANDS_MAX: usize = 1_000;
 /// Orders that one `ExpireOrders` command expires. This bounds the work of one log entry.
 pub const EXPIRE_ORDERS_MAX: u32 = 1_000;
+/// Characters in the prefix of a portal's account ids. The rest of an id tells its accounts apart.
+pub const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
+/// Characters in the audit record of an operator's request: a verb and two node ids.
+pub const REQUEST_CHARS_MAX: usize = 64;
+/// API keys, and revoked certificates, each. They are part of the metadata that every apply writes.
+pub const API_KEYS_MAX: usize = 256;

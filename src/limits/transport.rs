@@ -223,3 +223,12 @@ pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 pub const WEBHOOK_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;
+/// Time for a TLS handshake, including the wait for a connection's first byte.
+pub const TLS_HANDSHAKE_TIMEOUT: Duration = HTTP2_PREFACE_TIMEOUT;
+/// Wait for a server's first bytes after a handshake. With TLS 1.3, only they show that it accepted
+/// the client's certificate. A proxy may send none before the client does.
+pub const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
+/// Time for the calls in flight on a connection whose certificate is no longer trusted.
+pub const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
+/// Interval at which an idle stream checks whether its credentials were revoked.
+pub const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -1,4 +1,4 @@
-//! Node id allocation, join tokens and the feature level.
+//! Node id allocation, join tokens, API keys and the feature level.
 //!
 //! This state belongs to the cluster, and the domain is told only the level. It is stored next to
 //! the membership in the ledger's metadata and replicated through the log. Its commands and their
@@ -8,9 +8,12 @@
 //! - A node that was admitted but has not joined yet counts as neither a member nor removed.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use crate::domain::{FeatureLevel, LedgerTime};
+use crate::domain::caller::ShortText;
+use crate::domain::{Caller, FeatureLevel, LedgerTime};
 use crate::limits;
+use crate::storage::access::{AccessChange, AccessRefusal, AccessState};
 use crate::storage::{AppliedMembership, Membership};
 
 #[doc(hidden)]
@@ -38,6 +41,27 @@ pub enum ClusterCommand {
     RaiseLevel {
         level: FeatureLevel,
     },
+    ChangeAccess {
+        change: AccessChange,
+        caller: Option<Caller>,
+    },
+    /// Puts an operator's request into the audit trail. The entries that carry it out follow, and have
+    /// no room for a caller.
+    RecordRequest {
+        request: ShortText<{ limits::REQUEST_CHARS_MAX }>,
+        caller: Caller,
+    },
+}
+
+impl ClusterCommand {
+    #[must_use]
+    pub const fn caller(&self) -> Option<&Caller> {
+        match self {
+            Self::ChangeAccess { caller, .. } => caller.as_ref(),
+            Self::RecordRequest { caller, .. } => Some(caller),
+            Self::IssueToken { .. } | Self::AdmitNode { .. } | Self::RaiseLevel { .. } => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +69,7 @@ pub enum ClusterOutcome {
     TokenIssued { expires_at: LedgerTime },
     NodeAdmitted { node_id: u64 },
     LevelRaised { level: FeatureLevel },
+    Done,
     Refused(ClusterRefusal),
 }
 
@@ -61,10 +86,12 @@ pub enum ClusterRefusal {
     TokensFull,
     #[error("all node ids are used up")]
     IdsExhausted,
+    #[error(transparent)]
+    Access(AccessRefusal),
 }
 
 impl ClusterRefusal {
-    pub const ALL: [Self; 5] = [Self::TokenUnknown, Self::TokenUsed, Self::TokenExpired, Self::TokensFull, Self::IdsExhausted];
+    pub const ALL: [Self; 8] = [Self::TokenUnknown, Self::TokenUsed, Self::TokenExpired, Self::TokensFull, Self::IdsExhausted, Self::Access(AccessRefusal::KeyUnknown), Self::Access(AccessRefusal::KeyIdReused), Self::Access(AccessRefusal::KeysFull)];
 
     /// The stable name, as stored and as returned to clients.
     #[must_use]
@@ -75,6 +102,9 @@ impl ClusterRefusal {
             Self::TokenExpired => "TOKEN_EXPIRED",
             Self::TokensFull => "TOKENS_FULL",
             Self::IdsExhausted => "IDS_EXHAUSTED",
+            Self::Access(AccessRefusal::KeyUnknown) => "KEY_UNKNOWN",
+            Self::Access(AccessRefusal::KeyIdReused) => "KEY_ID_REUSED",
+            Self::Access(AccessRefusal::KeysFull) => "KEYS_FULL",
         }
     }
 }
@@ -86,6 +116,8 @@ pub struct ClusterState {
     pub next_node_id: u64,
     pub tokens: BTreeMap<TokenId, Token>,
     pub level: FeatureLevel,
+    /// Shared, because the state is cloned for every apply and read for every call.
+    pub access: Arc<AccessState>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,6 +160,10 @@ impl ClusterState {
                 self.level = self.level.max(level);
                 Ok(ClusterOutcome::LevelRaised { level: self.level })
             }
+            ClusterCommand::ChangeAccess { change, .. } => {
+                Arc::make_mut(&mut self.access).apply(change, now).map(|()| ClusterOutcome::Done).map_err(ClusterRefusal::Access)
+            }
+            ClusterCommand::RecordRequest { .. } => Ok(ClusterOutcome::Done),
         };
         outcome.unwrap_or_else(ClusterOutcome::Refused)
     }

@@ -9,6 +9,7 @@
 //! implementations, which lose unsynced writes. Every [`StorageError`] is fatal: the node reports
 //! it and stops.
 
+pub mod access;
 pub mod apply;
 pub mod audit;
 mod audit_record;

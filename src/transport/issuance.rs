@@ -13,7 +13,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::serial_code::{self, Forged};
-use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber, restore};
+use crate::domain::{Caller, DocumentDigest, LedgerView, OrderState, Payment, PaymentName, Role, SeriesCode, StampNumber, restore};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -23,6 +23,7 @@ use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::{CodeBudget, Handler};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::metrics::{Call, CallMetrics};
+use crate::transport::security::Rights;
 use crate::transport::wire::{self, deadline, validate};
 
 /// A serial code starts with its series code.
@@ -50,6 +51,7 @@ impl<N: LedgerNode> Issuance<N> {
         series: SeriesCode,
         number: StampNumber,
         document: Option<DocumentDigest>,
+        rights: &Rights,
         consistency: Consistency,
         within: Duration,
     ) -> Result<v1::VerifySerialResponse, Failure> {
@@ -77,7 +79,10 @@ impl<N: LedgerNode> Issuance<N> {
             Ok(held) => held,
             Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
         };
-        response.order_id = order.id.to_string();
+        // The id would let anyone who reads a code off a document find the buyer's other stamps.
+        if rights.sees_account(&order.account) {
+            response.order_id = order.id.to_string();
+        }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
         if let OrderState::Voided { at, .. } = order.state {
             response.set_status(v1::SerialStatus::Voided);
@@ -93,6 +98,17 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
+/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its orders.
+fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
+    let Some(payment) = view.payment(name)? else { return Ok(None) };
+    let is_visible = match caller {
+        Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
+        Some(caller) if caller.role == Role::Portal => view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account)),
+        _ => true,
+    };
+    Ok(is_visible.then_some(payment))
+}
+
 /// Error for a reply that belongs to another kind of command, which is a bug.
 fn unexpected_reply() -> Status {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
@@ -106,7 +122,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::place_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, within).await {
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
                     Ok(CommandResponse::PlaceOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(unexpected_reply()),
                     Err(failure) => {
@@ -129,7 +145,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::record_payment(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, within).await {
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
                     Ok(CommandResponse::RecordPayment(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("payment", &request.get_ref().payment_id).status()),
@@ -147,7 +163,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::cancel_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, within).await {
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
                     Ok(CommandResponse::CancelOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
@@ -162,7 +178,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::void_order(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, within).await {
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
                     Ok(CommandResponse::VoidOrder(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
@@ -180,7 +196,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::stamp_document(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.submit_one(command, within).await {
+                match self.handler.submit_one(command, &Rights::of(&request), within).await {
                     Ok(CommandResponse::StampDocument(response)) => Ok(Response::new(response)),
                     Ok(_) => Err(unexpected_reply()),
                     Err(failure) => Err(failure.about("order", &request.get_ref().order_id).status()),
@@ -195,11 +211,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let until = Instant::now() + within;
-                let request = request.get_ref();
+                let (rights, request) = (Rights::of(&request), request.get_ref());
                 let id = validate::order_id(&request.order_id).map_err(Failure::from)?;
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let (mark, found) = self.handler.read(consistency, within, move |view| view.order(id)).await?;
-                let Some(order) = found else {
+                let Some(order) = found.filter(|order| rights.sees_account(&order.account)) else {
                     let message = format!("no order {id} as of index {}", mark.read_index);
                     return Err(Failure::new(Reason::OrderUnknown, message)
                         .about("order", id.to_string())
@@ -207,7 +223,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                         .status());
                 };
                 let codes = match order.serials() {
-                    Some(range) => self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response()).await?.codes,
+                    Some(range) => self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response(&rights)).await?.codes,
                     None => Vec::new(),
                 };
                 Ok(Response::new(v1::GetOrderResponse { mark: Some(mark), order: Some(wire::order(&order, codes)) }))
@@ -220,11 +236,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .get_payment
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let request = request.get_ref();
+                let (rights, request) = (Rights::of(&request), request.get_ref());
                 let name = validate::payment_name(&request.gateway, &request.payment_id).map_err(Failure::from)?;
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let asked = name.clone();
-                let look_up = move |view: &N::View| Ok((view.payment(&asked)?, view.refund(&asked)?));
+                let look_up = move |view: &N::View| Ok((visible_payment(view, &asked, rights.caller())?, view.refund(&asked)?));
                 let (mark, (payment, refund)) = self.handler.read(consistency, within, look_up).await?;
                 let Some(payment) = payment else {
                     let message = format!("no payment {name} as of index {}", mark.read_index);
@@ -248,12 +264,12 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let until = Instant::now() + within;
-                let request = request.get_ref();
+                let (rights, request) = (Rights::of(&request), request.get_ref());
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let document = validate::optional_document(&request.document_sha256).map_err(Failure::from)?;
                 let verified = serial_code::verify(self.handler.key(), &request.code);
                 let response = match verified {
-                    Ok((series, number)) => self.serial_status(series, number, document, consistency, within).await?,
+                    Ok((series, number)) => self.serial_status(series, number, document, &rights, consistency, within).await?,
                     Err(forged) => {
                         if let (Forged::NotOurs, Some(Ok(series))) =
                             (forged, request.code.get(..SERIES_CHARS).map(SeriesCode::new))
@@ -276,9 +292,9 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
             .submit_batch
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let batch = request.into_inner();
+                let (rights, batch) = (Rights::of(&request), request.into_inner());
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
-                Ok(Response::new(self.handler.submit_batch(batch, None, within).await))
+                Ok(Response::new(self.handler.submit_batch(batch, &rights, None, within).await))
             })
             .await
     }
@@ -291,12 +307,13 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<Self::SubmitStreamStream>, Status> {
         let call = self.calls.submit_stream.start();
         let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
+        let rights = Rights::of(&request);
         let batches = admitted_batches(request.into_inner(), self.stop.clone());
         let (handler, order) = (self.handler.clone(), StreamOrder::default());
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.
         let responses = batches
-            .map(move |batch| handle_batch(handler.clone(), order.clone(), batch, ends))
+            .map(move |batch| handle_batch(handler.clone(), rights.clone(), order.clone(), batch, ends))
             .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
         Ok(Response::new(defer_error(responses.boxed(), call)))
     }
@@ -307,13 +324,14 @@ type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
 
 async fn handle_batch<N: LedgerNode>(
     handler: Handler<N>,
+    rights: Rights,
     order: StreamOrder,
     batch: Result<AdmittedBatch, Status>,
     ends: Option<Instant>,
 ) -> Result<v1::SubmitBatchResponse, Status> {
     let (batch, _share) = batch?;
     let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| ends.saturating_duration_since(Instant::now()));
-    Ok(handler.submit_batch(batch, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
+    Ok(handler.submit_batch(batch, &rights, Some(&order), left.min(limits::CALL_DEADLINE_DEFAULT)).await)
 }
 
 /// Yields a stream's batches until one is rejected as a whole, the port closes or the client

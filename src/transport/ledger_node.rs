@@ -10,7 +10,7 @@ use crate::consensus::admission::PriorityClass;
 use crate::consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError, Submitted, TokioRuntime,
 };
-use crate::domain::{Command, LedgerView};
+use crate::domain::{Command, FeatureLevel, LedgerView};
 use crate::storage::{LedgerStore, LogStore, RocksLedger, RocksLog, StorageError};
 use crate::transport::peers::GrpcPeers;
 
@@ -39,6 +39,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         consistency: Consistency,
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
+
+    /// See [`Node::level`].
+    fn level(&self) -> FeatureLevel {
+        FeatureLevel::BASE
+    }
 
     /// Counts a call that was shed before it was submitted.
     fn shed(&self, _class: PriorityClass) {}
@@ -80,6 +85,10 @@ where
 
     async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
         Self::read(self, consistency, within).await
+    }
+
+    fn level(&self) -> FeatureLevel {
+        Self::level(self)
     }
 
     fn shed(&self, class: PriorityClass) {

@@ -199,6 +199,12 @@ methods! {
         get_upgrade_status "GetUpgradeStatus" "unary";
         finalize_upgrade "FinalizeUpgrade" "unary";
     }
+    "stampede.admin.v1.KeyService" {
+        create_key "CreateKey" "unary";
+        list_keys "ListKeys" "unary";
+        revoke_key "RevokeKey" "unary";
+        revoke_certificate "RevokeCertificate" "unary";
+    }
     "stampede.admin.v1.SupportService" {
         get_log_level "GetLogLevel" "unary";
         set_log_level "SetLogLevel" "unary";

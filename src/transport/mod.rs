@@ -6,8 +6,8 @@
 //!
 //! Services, by port:
 //! - [`issuance`]: `IssuanceService` on the client port.
-//! - [`admin`]: `AdminService`, `MemberService`, `SupportService` and `BackupService` on the admin
-//!   port.
+//! - [`admin`]: `AdminService`, `MemberService`, `KeyService`, `SupportService` and `BackupService`
+//!   on the admin port.
 //! - [`gateways`]: webhook notifications from payment gateways, over HTTP, on the webhook port.
 //! - [`peer_service`]: `PeerService` on the peer port. [`peers`] has its client, the cluster
 //!   identity and the join protocol.
@@ -15,12 +15,13 @@
 //! Shared parts, in the order in which a client call meets them:
 //! - [`server`]: sets up the gRPC ports, with health checks and reflection.
 //! - `connection`: accepts connections, serves HTTP/2 and bounds send buffers.
+//! - [`security`]: TLS, authentication, and the table of who may call what.
 //! - `admission`: admission control, with concurrency limits, body limits and load shedding.
 //! - [`wire`]: deadlines, request validation and conversion to protobuf messages.
 //! - [`handler`]: the one path of every write and read, which ends at a [`LedgerNode`].
 //! - [`errors`] and [`metrics`]: the table of errors and the call metrics.
 //!
-//! TLS and roles are not implemented yet. The HTTP port for metrics and probes is in `operations`.
+//! The HTTP port for metrics and probes is in `operations`.
 
 pub mod admin;
 mod admission;
@@ -33,9 +34,12 @@ pub mod ledger_node;
 pub mod metrics;
 pub mod peer_service;
 pub mod peers;
+mod repeats;
+pub mod security;
 pub mod server;
 pub mod wire;
 
+pub use connection::listener::Listener;
 pub use handler::{Handler, OnStorageError};
 pub use ledger_node::{ClusterNode, LedgerNode};
 pub use metrics::CallMetrics;

@@ -6,15 +6,13 @@
 
 use std::sync::Arc;
 
-use futures_util::FutureExt;
+use futures_util::{FutureExt, TryFutureExt};
 use hyper::Request;
 use hyper::body::Incoming;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::codegen::Service;
 use tonic::service::Routes;
 use tonic::transport::Server;
-use tonic::transport::server::Router;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
@@ -22,6 +20,7 @@ use crate::limits;
 use crate::proto;
 use crate::proto::admin::admin_service_server::AdminServiceServer;
 use crate::proto::admin::backup_service_server::BackupServiceServer;
+use crate::proto::admin::key_service_server::KeyServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
@@ -30,7 +29,7 @@ use crate::transport::admin::Admin;
 use crate::transport::admin::support::Diagnostics;
 use crate::transport::admission::load_shed::{self, LoadShed, NodeCallbacks};
 use crate::transport::connection::http2;
-use crate::transport::connection::listener::{connections, unlimited_connections};
+use crate::transport::connection::listener::{Listener, connections, unlimited_connections};
 use crate::transport::connection::shutdown::stopped;
 use crate::transport::handler::{Handler, OnStorageError};
 use crate::transport::issuance::Issuance;
@@ -38,8 +37,10 @@ use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 use crate::transport::metrics::CallMetrics;
 use crate::transport::peer_service::Peers;
 use crate::transport::peers::ClusterIdentity;
+use crate::transport::security::{Guarded, Remote};
 
 const ISSUANCE: &str = "stampede.v1.IssuanceService";
+const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
 const ADMIN: &str = "stampede.admin.v1.AdminService";
 
 #[derive(Debug, thiserror::Error)]
@@ -83,7 +84,7 @@ fn public_settings() -> Server {
 /// # Errors
 /// The descriptors cannot be read.
 pub async fn serve_client<N: LedgerNode>(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     handler: Handler<N>,
     calls: Arc<CallMetrics>,
     signals: Signals,
@@ -92,27 +93,33 @@ pub async fn serve_client<N: LedgerNode>(
     let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), signals.stop.clone()))
         .max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
-    let metrics = calls.clone();
+    let (metrics, listener) = (calls.clone(), listener.into());
+    let access = listener.access.clone();
     let incoming = connections(listener, limits::CLIENT_CONNECTIONS_MAX, move || metrics.client_connections_turned_away.add(1));
     let shedder = LoadShed::new(service, limiter, calls, callbacks);
     let (health, others) = health_and_reflection(proto::CLIENT_DESCRIPTORS)?;
     let others = others.prepare();
-    let respond = move |request: Request<Incoming>| {
-        if request.uri().path().starts_with(load_shed::SERVICE) {
-            return shedder.call(request);
+    let respond = move |mut request: Request<Incoming>, remote: &Remote| {
+        let revocable = match access.authorize(&mut request, remote) {
+            Ok(revocable) => revocable,
+            Err(failure) => return shedder.deny(failure, request),
+        };
+        match request.uri().path() {
+            SUBMIT_STREAM => Ok(shedder.call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
+            path if path.starts_with(load_shed::SERVICE) => shedder.call(request),
+            _ => Ok(others.clone().call(request).boxed()),
         }
-        Ok(others.clone().call(request).boxed())
     };
     with_health_reporting(health, ISSUANCE, &signals, http2::serve(incoming, respond, stopped(signals.stop.clone()))).await;
     Ok(())
 }
 
-/// Serves the admin port: administration, members, support, backups, health and reflection.
+/// Serves the admin port: administration, members, keys, support, backups, health and reflection.
 ///
 /// # Errors
 /// The listener failed.
 pub async fn serve_admin(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     admin: Admin,
     node: Arc<dyn Diagnostics>,
     signals: Signals,
@@ -120,12 +127,13 @@ pub async fn serve_admin(
     let support = SupportServiceServer::new(admin.support(node)).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let backups = BackupServiceServer::new(admin.backups()).max_decoding_message_size(limits::CALL_BYTES_MAX);
     let members = MemberServiceServer::new(admin.members()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let keys = KeyServiceServer::new(admin.keys()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let service = AdminServiceServer::new(admin).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let (health, others) = health_and_reflection(proto::OPERATOR_DESCRIPTORS)?;
-    let routes = others.add_service(service).add_service(members).add_service(support).add_service(backups);
+    let routes = others.add_service(service).add_service(members).add_service(keys).add_service(support).add_service(backups);
     #[cfg(feature = "drill-controls")]
     let routes = routes.add_service(super::admin::drill::service());
-    let served = serve(listener, public_settings().add_routes(routes), signals.stop.clone());
+    let served = serve(listener.into(), public_settings(), routes, signals.stop.clone());
     with_health_reporting(health, ADMIN, &signals, served).await
 }
 
@@ -134,7 +142,7 @@ pub async fn serve_admin(
 /// # Errors
 /// The listener failed.
 pub async fn serve_peers(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     node: ClusterNode,
     identity: ClusterIdentity,
     calls: Arc<CallMetrics>,
@@ -144,7 +152,7 @@ pub async fn serve_peers(
     let service = PeerServiceServer::new(Peers::new(node, identity, calls, on_storage_error, stop.clone()))
         .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
-    serve(listener, settings().add_service(service), stop).await
+    serve(listener.into(), settings(), Routes::new(service), stop).await
 }
 
 fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, Routes), ServeError> {
@@ -161,8 +169,9 @@ fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, 
     Ok((health, routes))
 }
 
-async fn serve(listener: TcpListener, router: Router, stop: watch::Receiver<bool>) -> Result<(), ServeError> {
-    Ok(router.serve_with_incoming_shutdown(unlimited_connections(listener), stopped(stop)).await?)
+async fn serve(listener: Listener, server: Server, routes: Routes, stop: watch::Receiver<bool>) -> Result<(), ServeError> {
+    let guarded = Guarded(listener.access.clone(), routes.prepare());
+    Ok(server.serve_with_incoming_shutdown(guarded, unlimited_connections(listener), stopped(stop)).await?)
 }
 
 /// Runs `served` and reports the health of `service` until the stop signal. The status is then

@@ -366,7 +366,7 @@ where
     }
 
     /// Proposes a cluster command and waits until it is applied on this node.
-    async fn propose_cluster_command(
+    pub(super) async fn propose_cluster_command(
         &self,
         command: ClusterCommand,
         deadline: InstantOf<TypeConfig<RT>>,
@@ -391,7 +391,7 @@ where
         }
     }
 
-    fn member_error_from_read(&self, error: &ReadError) -> MemberError {
+    pub(super) fn member_error_from_read(&self, error: &ReadError) -> MemberError {
         match error {
             ReadError::Stopped(reason) => MemberError::Stopped(reason.clone()),
             ReadError::Retry { reason: RetryReason::NotInTime, .. } => MemberError::Deadline,

@@ -1,5 +1,6 @@
 //! A cluster member: the entry point to consensus for transport, operations and the simulation.
 
+mod access;
 mod addresses;
 pub(super) mod admin;
 pub(super) mod drain;

@@ -84,7 +84,7 @@ impl Batch {
     pub(crate) fn raised_level(&self) -> Option<FeatureLevel> {
         match self.0.decoded.lock().as_ref()?.cluster? {
             ClusterCommand::RaiseLevel { level } => Some(level),
-            ClusterCommand::IssueToken { .. } | ClusterCommand::AdmitNode { .. } => None,
+            _ => None,
         }
     }
 

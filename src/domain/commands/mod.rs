@@ -1,10 +1,11 @@
 //! Command handlers, one file per command. [`apply_at_level`] dispatches to them.
 //!
-//! Every command first checks whether its id already exists. If it does, the reply is the original
+//! Once its caller's rights are checked, every command checks whether its id already exists. If it does, the reply is the original
 //! one when the request is the same, and a refusal when it differs, whatever else would apply. The
 //! other refusals follow in the order of [`Refusal`]. A refusal changes
 //! nothing.
 
+mod attributed;
 mod cancel_order;
 mod expire_orders;
 mod open_series;
@@ -66,6 +67,10 @@ pub fn apply_at_level<V: LedgerView>(
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
         Command::RecordRestore { .. } => record_restore::decide(view, step),
         Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
+        Command::Attributed(attributed) => match attributed::refusal(view, &attributed.0, &attributed.1)? {
+            Some(refusal) => Ok(Decision::refused(place, refusal)),
+            None => apply_at_level(view, level, place, now, &attributed.1),
+        },
     }
 }
 

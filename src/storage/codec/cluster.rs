@@ -1,12 +1,15 @@
 //! Encoding of cluster commands, their outcomes and the cluster state.
 
-use super::{corrupt, fixed_bytes, required};
+use super::access::{self, caller_from_proto, caller_to_proto};
+use super::{checked, corrupt, fixed_bytes, required};
+use crate::domain::caller::ShortText;
 use crate::domain::{FeatureLevel, LedgerTime};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::cluster_command::Command as Kind;
 use crate::proto::storage::cluster_outcome::Outcome as OutcomeKind;
 use crate::storage::StorageError;
+use crate::storage::access::AccessChange;
 use crate::storage::cluster::{AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token};
 
 const COMMAND: &str = "cluster command";
@@ -28,11 +31,19 @@ pub(super) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterComman
             Kind::AdmitNode(proto::AdmitNode { token_id: copied(token), joiner: copied(joiner) })
         }
         ClusterCommand::RaiseLevel { level } => Kind::RaiseLevel(proto::RaiseLevel { level: level.0 }),
+        ClusterCommand::ChangeAccess { change, .. } => match change {
+            AccessChange::CreateKey { id, secret, holder } => Kind::CreateKey(access::key_to_proto(*id, secret, holder)),
+            AccessChange::RevokeKey { id } => Kind::RevokeKey(proto::RevokeKey { key_id: copied(id) }),
+            AccessChange::RevokeCertificate { public_key, revoked } => Kind::RevokeCertificate(access::revoked_to_proto((public_key, revoked))),
+        },
+        ClusterCommand::RecordRequest { request, .. } => Kind::RecordRequest(request.as_str().to_owned()),
     };
-    proto::ClusterCommand { command: Some(kind) }
+    proto::ClusterCommand { command: Some(kind), caller: command.caller().map(caller_to_proto) }
 }
 
 pub(super) fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterCommand, StorageError> {
+    let caller = command.caller.as_ref().map(caller_from_proto).transpose()?;
+    let change_access = |change| ClusterCommand::ChangeAccess { change, caller };
     Ok(match required(COMMAND, "command", command.command)? {
         Kind::IssueToken(issue) => {
             let range = limits::JOIN_TOKEN_VALID_MS_MIN..=limits::JOIN_TOKEN_VALID_MS_MAX;
@@ -50,6 +61,19 @@ pub(super) fn command_from_proto(command: proto::ClusterCommand) -> Result<Clust
             joiner: fixed_bytes(COMMAND, "joiner", &admit.joiner)?,
         },
         Kind::RaiseLevel(raise) => ClusterCommand::RaiseLevel { level: raised_level(COMMAND, raise.level)? },
+        Kind::CreateKey(key) => {
+            let (id, secret, holder) = access::key_from_proto(&key)?;
+            change_access(AccessChange::CreateKey { id, secret, holder })
+        }
+        Kind::RevokeKey(key) => change_access(AccessChange::RevokeKey { id: fixed_bytes(COMMAND, "key_id", &key.key_id)? }),
+        Kind::RevokeCertificate(revoked) => {
+            let (public_key, revoked) = access::revoked_from_proto(&revoked)?;
+            change_access(AccessChange::RevokeCertificate { public_key, revoked })
+        }
+        Kind::RecordRequest(request) => ClusterCommand::RecordRequest {
+            request: checked(COMMAND, "record_request", ShortText::new(&request))?,
+            caller: required(COMMAND, "caller", caller)?,
+        },
     })
 }
 
@@ -60,6 +84,7 @@ pub(super) fn outcome_to_proto(outcome: ClusterOutcome) -> proto::ClusterOutcome
         }
         ClusterOutcome::NodeAdmitted { node_id } => OutcomeKind::NodeAdmitted(proto::NodeAdmitted { node_id }),
         ClusterOutcome::LevelRaised { level } => OutcomeKind::LevelRaised(proto::LevelRaised { level: level.0 }),
+        ClusterOutcome::Done => OutcomeKind::Done(proto::Done {}),
         ClusterOutcome::Refused(refusal) => OutcomeKind::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() }),
     };
     proto::ClusterOutcome { outcome: Some(kind) }
@@ -70,6 +95,7 @@ pub(super) fn outcome_from_proto(outcome: proto::ClusterOutcome) -> Result<Clust
         OutcomeKind::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
         OutcomeKind::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
         OutcomeKind::LevelRaised(raised) => ClusterOutcome::LevelRaised { level: raised_level(OUTCOME, raised.level)? },
+        OutcomeKind::Done(_) => ClusterOutcome::Done,
         OutcomeKind::Refused(refused) => {
             let known = ClusterRefusal::ALL.into_iter().find(|refusal| refusal.name() == refused.reason);
             ClusterOutcome::Refused(known.ok_or_else(|| corrupt(OUTCOME, format_args!("reason is {:?}", refused.reason)))?)
@@ -83,6 +109,8 @@ pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterReco
         next_node_id: state.next_node_id,
         tokens: state.tokens.iter().map(token_to_proto).collect(),
         level: state.level.0,
+        keys: state.access.keys.iter().map(access::key_record_to_proto).collect(),
+        revoked_certificates: state.access.revoked_certificates.iter().map(access::revoked_to_proto).collect(),
     })
 }
 
@@ -101,7 +129,8 @@ fn token_to_proto((id, token): (&[u8; 16], &Token)) -> proto::TokenRecord {
 pub(super) fn record_from_proto(record: Option<proto::ClusterRecord>) -> Result<ClusterState, StorageError> {
     let Some(record) = record else { return Ok(ClusterState::default()) };
     let tokens = record.tokens.iter().map(token_from_proto).collect::<Result<_, StorageError>>()?;
-    Ok(ClusterState { next_node_id: record.next_node_id, tokens, level: FeatureLevel(record.level) })
+    let access = access::state_from_proto(&record)?.into();
+    Ok(ClusterState { next_node_id: record.next_node_id, tokens, level: FeatureLevel(record.level), access })
 }
 
 fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), StorageError> {

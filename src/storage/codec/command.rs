@@ -1,5 +1,6 @@
 //! Encoding of commands, for log entries and for proposals forwarded between peers.
 
+use super::access::{caller_from_proto, caller_to_proto};
 use super::{checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes, payment_name, required};
 use crate::domain::series::SeriesTerms;
 use crate::domain::{AccountId, Command, PolicyTerms, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber};
@@ -57,13 +58,24 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::SkipSerials { series, floor } => {
             Kind::SkipSerials(proto::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
+        Command::Attributed(attributed) => {
+            return proto::Command { caller: Some(caller_to_proto(&attributed.0)), ..command_to_proto(&attributed.1) };
+        }
     };
-    proto::Command { command: Some(kind) }
+    proto::Command { command: Some(kind), caller: None }
 }
 
 /// # Errors
 /// [`StorageError::Corrupt`] names the field that violates a limit of the domain.
 pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
+    let action = action_from_proto(command)?;
+    Ok(match &command.caller {
+        Some(caller) => action.given_by(caller_from_proto(caller)?),
+        None => action,
+    })
+}
+
+fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
     match required("command", "kind", command.command.as_ref())? {
         Kind::OpenSeries(command) => series_terms("OpenSeries command", command).map(Command::OpenSeries),
         Kind::PlaceOrder(command) => {

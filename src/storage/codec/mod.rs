@@ -14,6 +14,7 @@
 //! Other modules validate the rest: the domain checks invariants across records, consensus checks
 //! memberships, and the log decodes its own vote and its committed and purged positions.
 
+mod access;
 mod audit;
 mod cluster;
 mod command;

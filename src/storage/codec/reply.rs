@@ -168,7 +168,8 @@ mod tests {
     fn refusal_after(refusal: Option<Refusal>) -> Option<Refusal> {
         Some(match refusal {
             None => Refusal::LevelTooLow,
-            Some(Refusal::LevelTooLow) => Refusal::SeriesReused { field: FIELDS[0] },
+            Some(Refusal::LevelTooLow) => Refusal::NotPermitted,
+            Some(Refusal::NotPermitted) => Refusal::SeriesReused { field: FIELDS[0] },
             Some(Refusal::SeriesReused { .. }) => Refusal::OrderIdReused { field: FIELDS[7] },
             Some(Refusal::OrderIdReused { .. }) => Refusal::PaymentIdReused { field: FIELDS[9] },
             Some(Refusal::PaymentIdReused { .. }) => Refusal::RefundReused { field: FIELDS[10] },

@@ -52,6 +52,7 @@ pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;
 pub use view::RocksView;
 
+use super::access::AccessState;
 use super::files::io;
 use super::format::supported_level;
 use super::identity_file::IdentityFile;
@@ -122,6 +123,13 @@ impl RocksLedger {
     /// Attaches the ledger to its data directory, which records pledges.
     pub(super) fn in_directory(self, identity: Arc<IdentityFile>) -> Self {
         Self { identity: Some(identity), ..self }
+    }
+
+    /// The API keys and the feature level as of the last apply. Cheap enough for every call.
+    #[must_use]
+    pub fn access(&self) -> (Arc<AccessState>, FeatureLevel) {
+        let cluster = &self.shared.published.load().meta.cluster;
+        (cluster.access.clone(), cluster.level)
     }
 
     /// Starts a scan over every record of the current state, in key order.

@@ -20,7 +20,7 @@ fn command_events(audited: &AuditedCommand) -> Vec<Event> {
     if audited.reply.replayed {
         return Vec::new();
     }
-    let event = match (&audited.command, &audited.reply.outcome) {
+    let event = match (audited.command.action(), &audited.reply.outcome) {
         (_, Outcome::Refused(_)) => return Vec::new(),
         (Command::ExpireOrders { .. }, _) => {
             let expired = |order: &_| Event::OrderExpired(order_ended(order));

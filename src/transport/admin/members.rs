@@ -1,11 +1,12 @@
 //! `stampede.admin.v1.MemberService`: cluster membership and upgrades, on the admin port.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tonic::{Request, Response, Status};
 
 use crate::consensus::{MemberChange, MemberError, MemberLevels, MemberPlan, Quorum};
+use crate::domain::Caller;
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::member_service_server::MemberService;
@@ -17,6 +18,7 @@ use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
 use crate::transport::peers::ClusterIdentity;
+use crate::transport::security::Rights;
 use crate::transport::wire::{deadline, validate};
 
 pub struct Members {
@@ -25,15 +27,48 @@ pub struct Members {
     calls: Arc<CallMetrics>,
 }
 
+/// The caller of a call, and its deadline.
+#[derive(Clone, Copy)]
+struct CallContext {
+    caller: Option<Caller>,
+    deadline: Instant,
+}
+
+impl CallContext {
+    fn of<T>(request: &Request<T>) -> Self {
+        Self { caller: Rights::of(request).caller(), deadline: Instant::now() + deadline::budget(request.metadata()) }
+    }
+
+    fn left(self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+}
+
 impl Members {
     #[must_use]
     pub fn new(handler: Handler<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
         Self { handler, identity, calls }
     }
 
-    async fn change(&self, change: MemberChange, dry_run: bool, within: Duration) -> Result<admin::MemberPlan, Failure> {
-        let made = self.handler.node().change_members(change, dry_run, within).await;
-        made.map(plan).map_err(|error| self.failure(error))
+    async fn change(&self, change: MemberChange, dry_run: bool, context: CallContext) -> Result<admin::MemberPlan, Failure> {
+        let change_members = async |dry_run| {
+            let made = self.handler.node().change_members(change, dry_run, context.left()).await;
+            made.map(plan).map_err(|error| self.failure(error))
+        };
+        // A request is recorded only if it would change something, because commands poll with it.
+        if !dry_run && context.caller.is_some() && !change_members(true).await?.was_done {
+            let request = match change {
+                MemberChange::Promote { node_id } => format!("promote member {node_id}"),
+                MemberChange::Remove { node_id } => format!("remove member {node_id}"),
+                MemberChange::Replace { old, new } => format!("replace member {old} with {new}"),
+            };
+            self.record(&request, context).await?;
+        }
+        change_members(dry_run).await
+    }
+
+    async fn record(&self, request: &str, context: CallContext) -> Result<(), Failure> {
+        self.handler.node().record_request(request, context.caller, context.left()).await.map_err(|error| self.failure(error))
     }
 
     fn failure(&self, error: MemberError) -> Failure {
@@ -73,7 +108,7 @@ impl Members {
     async fn set_address(
         &self,
         request: admin::SetMemberAddressRequest,
-        within: Duration,
+        context: CallContext,
     ) -> Result<admin::SetMemberAddressResponse, Failure> {
         let (node_id, peer_address, client_address) =
             (node_id("node_id", request.node_id)?, request.peer_address, request.client_address);
@@ -85,7 +120,8 @@ impl Members {
                 return Err(Failure::invalid(field, format_args!("must be host:port, is {address:?}")));
             }
         }
-        let set = self.handler.node().set_address(MemberNode { node_id, peer_address, client_address }, within).await;
+        self.record(&format!("set the address of member {node_id}"), context).await?;
+        let set = self.handler.node().set_address(MemberNode { node_id, peer_address, client_address }, context.left()).await;
         let (MemberNode { peer_address, client_address, .. }, was_done) = set.map_err(|error| self.failure(error))?;
         Ok(admin::SetMemberAddressResponse { peer_address, client_address, was_done })
     }
@@ -113,12 +149,13 @@ impl Members {
     async fn create_token(
         &self,
         request: admin::CreateJoinTokenRequest,
-        within: Duration,
+        context: CallContext,
     ) -> Result<admin::CreateJoinTokenResponse, Failure> {
         let token = validate::fixed_bytes("token_id", &request.token_id)?;
         let secret = validate::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
-        let issued = self.handler.node().issue_token(token, secret, valid_for_ms, within).await;
+        self.record(&format!("create join token {}", hex::encode(token)), context).await?;
+        let issued = self.handler.node().issue_token(token, secret, valid_for_ms, context.left()).await;
         let issued = issued.map_err(|error| self.failure(error))?;
         let identity = self.identity.data().identity();
         let members = self.handler.node().status().members;
@@ -168,8 +205,8 @@ impl MemberService for Members {
         &self,
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let created = async { Ok(Response::new(self.create_token(request.into_inner(), within).await?)) };
+        let context = CallContext::of(&request);
+        let created = async { Ok(Response::new(self.create_token(request.into_inner(), context).await?)) };
         self.calls.create_join_token.count(created).await
     }
 
@@ -177,10 +214,10 @@ impl MemberService for Members {
         &self,
         request: Request<admin::PromoteMemberRequest>,
     ) -> Result<Response<admin::PromoteMemberResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
+        let (context, request) = (CallContext::of(&request), request.into_inner());
         let promoted = async {
             let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
-            let plan = Some(self.change(change, request.dry_run, within).await?);
+            let plan = Some(self.change(change, request.dry_run, context).await?);
             Ok(Response::new(admin::PromoteMemberResponse { plan }))
         };
         self.calls.promote_member.count(promoted).await
@@ -190,10 +227,10 @@ impl MemberService for Members {
         &self,
         request: Request<admin::RemoveMemberRequest>,
     ) -> Result<Response<admin::RemoveMemberResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
+        let (context, request) = (CallContext::of(&request), request.into_inner());
         let removed = async {
             let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
-            let plan = Some(self.change(change, request.dry_run, within).await?);
+            let plan = Some(self.change(change, request.dry_run, context).await?);
             Ok(Response::new(admin::RemoveMemberResponse { plan }))
         };
         self.calls.remove_member.count(removed).await
@@ -203,14 +240,14 @@ impl MemberService for Members {
         &self,
         request: Request<admin::ReplaceMemberRequest>,
     ) -> Result<Response<admin::ReplaceMemberResponse>, Status> {
-        let (within, request) = (deadline::budget(request.metadata()), request.into_inner());
+        let (context, request) = (CallContext::of(&request), request.into_inner());
         let replaced = async {
             let (old, new) = (request.old_node_id, request.new_node_id);
             let change = MemberChange::Replace { old: node_id("old_node_id", old)?, new: node_id("new_node_id", new)? };
             if old == new {
                 return Err(Failure::invalid("new_node_id", "must differ from old_node_id").status());
             }
-            let plan = Some(self.change(change, request.dry_run, within).await?);
+            let plan = Some(self.change(change, request.dry_run, context).await?);
             Ok(Response::new(admin::ReplaceMemberResponse { plan }))
         };
         self.calls.replace_member.count(replaced).await
@@ -220,8 +257,8 @@ impl MemberService for Members {
         &self,
         request: Request<admin::SetMemberAddressRequest>,
     ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let set = async { Ok(Response::new(self.set_address(request.into_inner(), within).await?)) };
+        let context = CallContext::of(&request);
+        let set = async { Ok(Response::new(self.set_address(request.into_inner(), context).await?)) };
         self.calls.set_member_address.count(set).await
     }
 
@@ -236,9 +273,13 @@ impl MemberService for Members {
         &self,
         request: Request<admin::FinalizeUpgradeRequest>,
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
-        let within = deadline::budget(request.metadata());
+        let context = CallContext::of(&request);
         let finalized = async {
-            let (before, after) = self.handler.node().finalize_upgrade(within).await.map_err(|error| self.failure(error))?;
+            let (before, after) = self.handler.node().finalize_upgrade(context.left()).await.map_err(|error| self.failure(error))?;
+            if after > before {
+                // Level 0 has no room for the record, so it follows the entry that it explains.
+                self.record(&format!("finalize the upgrade to level {after}"), context).await?;
+            }
             Ok(Response::new(admin::FinalizeUpgradeResponse { previous_level: before.0, level: after.0 }))
         };
         self.calls.finalize_upgrade.count(finalized).await

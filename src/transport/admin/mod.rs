@@ -8,6 +8,7 @@ pub mod backup;
 pub(super) mod drill;
 pub(super) mod events;
 pub(super) mod exports;
+mod keys;
 pub mod members;
 pub mod pagination;
 mod service;

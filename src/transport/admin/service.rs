@@ -14,6 +14,7 @@ use crate::storage::RocksView;
 use crate::storage::codec::corrupt;
 use crate::transport::errors::Failure;
 use crate::transport::metrics::Call;
+use crate::transport::security::Rights;
 use crate::transport::wire::{self, deadline, validate};
 
 #[tonic::async_trait]
@@ -104,8 +105,9 @@ impl AdminService for Admin {
             .open_series
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let request = request.into_inner();
+                let (rights, request) = (Rights::of(&request), request.into_inner());
                 let command = validate::open_series(&request, self.handler.key_check()).map_err(Failure::from)?;
+                let command = rights.attribute(command)?;
                 let about = ("series", request.series_code);
                 let receipt = self.execute(command, &Outcome::SeriesOpened, about, within).await?;
                 Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
@@ -121,7 +123,7 @@ impl AdminService for Admin {
             .set_policy
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command = validate::set_policy(request.get_ref()).map_err(Failure::from)?;
+                let command = Rights::of(&request).attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("policy", request.get_ref().version.to_string());
                 let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
                 Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
@@ -160,7 +162,7 @@ impl AdminService for Admin {
             .settle_refund
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
+                let command = Rights::of(&request).attribute(validate::settle_refund(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("payment", request.into_inner().payment_id);
                 let receipt = self.execute(command, &Outcome::RefundSettled, about, within).await?;
                 Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt) }))

@@ -199,6 +199,16 @@ where
         .boxed())
     }
 
+    /// Rejects a call that its caller may not make.
+    pub(crate) fn deny<B>(&self, failure: Failure, request: Request<B>) -> CallResponse
+    where
+        B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
+        B::Error: Into<StdError>,
+    {
+        let (headers, method) = (status_headers(&failure.status()), request.uri().path().strip_prefix(SERVICE).unwrap_or_default());
+        if CallKind::from_method(method) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
+    }
+
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
     /// declared message length before the bytes have arrived.
     async fn call_batch(mut self, request: Request<Body>, mut permit: Permit) -> Result<Response<Body>, Infallible> {

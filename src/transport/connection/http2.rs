@@ -31,6 +31,7 @@ use tonic::body::Body;
 use crate::limits;
 use crate::transport::connection::listener::Connection;
 use crate::transport::connection::send_buffer::SendBuffer;
+use crate::transport::security::Remote;
 
 /// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
 pub(crate) type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
@@ -39,7 +40,7 @@ pub(crate) type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, 
 /// flight have been answered.
 pub(crate) async fn serve(
     incoming: impl Stream<Item = Connection>,
-    respond: impl Fn(Request<Incoming>) -> CallResponse + Clone + Send + 'static,
+    respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static,
     stopped: impl Future<Output = ()>,
 ) {
     let (in_flight, buffer) = (GracefulShutdown::new(), Arc::default());
@@ -61,11 +62,11 @@ fn run<A>(
     in_flight: &GracefulShutdown,
 ) -> impl Future<Output = ()> + Send + use<A>
 where
-    A: Fn(Request<Incoming>) -> CallResponse + Send + 'static,
+    A: Fn(Request<Incoming>, &Remote) -> CallResponse + Send + 'static,
 {
     let cycle = Arc::<PollCycle>::default();
-    let (calls, charged) = (cycle.clone(), buffer.clone());
-    let service = service_fn(move |request| match respond(request) {
+    let (calls, charged, remote) = (cycle.clone(), buffer.clone(), connection.remote.clone());
+    let service = service_fn(move |request| match respond(request, &remote) {
         Ok(served) => {
             let charge = charged.charge_call();
             Either::Left(served.map_ok(|response| response.map(|body| charge.track_response(body))))
@@ -262,7 +263,7 @@ mod tests {
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
     /// Starts a server. Returns a client, the stop signal and the server's task.
-    async fn port(respond: impl Fn(Request<Incoming>) -> CallResponse + Clone + Send + 'static) -> Port {
+    async fn port(respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
@@ -282,7 +283,7 @@ mod tests {
         const ANSWERS_MAX: usize = 32;
         let long = bytes::Bytes::from(vec![0; limits::UNREAD_BYTES_MAX / ANSWERS_MAX]);
         let (mut callers, _stop, _served) =
-            port(move |_| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
+            port(move |_, _| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
         for _ in 0..ANSWERS_MAX + 8 {
             callers.send_request(call("/")).await.unwrap().collect().await.unwrap();
         }
@@ -308,7 +309,7 @@ mod tests {
         let (connection, mut caller) = connection_pair().await;
         caller.write_all(&sent).await.unwrap();
         let in_flight = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_| Err(HeaderMap::new()), SendBuffer::new(&Arc::default()), &in_flight));
+        tokio::spawn(run(connection, |_, _: &Remote| Err(HeaderMap::new()), SendBuffer::new(&Arc::default()), &in_flight));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();
@@ -321,7 +322,7 @@ mod tests {
     async fn rejections_do_not_block_other_calls_and_shutdown_drains() {
         let (begun, go_on) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         let (begins, waits) = (begun.clone(), go_on.clone());
-        let (mut callers, stop, served) = port(move |request| {
+        let (mut callers, stop, served) = port(move |request, _| {
             if request.uri().path() == "/full" {
                 return Err(HeaderMap::from_iter([("grpc-status".parse().unwrap(), "8".parse().unwrap())]));
             }

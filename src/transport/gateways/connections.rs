@@ -26,16 +26,15 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, join};
-use tokio::net::TcpListener;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, ReadHalf, WriteHalf, join, split};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
 use tonic::codegen::Service as _;
 
 use super::WebhookMetrics;
 use crate::limits;
-use crate::transport::connection::listener::accept;
+use crate::transport::connection::listener::Listener;
+use crate::transport::security::Stream;
 use crate::transport::connection::shutdown::stopped;
 
 /// Connection limit and timeouts.
@@ -61,13 +60,13 @@ pub(super) const LIMITS: ConnectionLimits = ConnectionLimits {
 /// Accepts connections until `stop` becomes true, and then answers the notifications in flight. A
 /// request whose head is incomplete by then has reported nothing and is not waited for.
 pub(super) async fn serve(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     router: Router,
     bounds: ConnectionLimits,
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let permits = Arc::new(Semaphore::new(bounds.connections_max));
+    let (listener, permits) = (listener.into(), Arc::new(Semaphore::new(bounds.connections_max)));
     let mut http = http1::Builder::new();
     // Allow half-close, so that a client still gets its response after reading has stopped.
     http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
@@ -75,12 +74,12 @@ pub(super) async fn serve(
     let mut stopped = pin!(stopped(stop));
     loop {
         let next =
-            async { (accept(&listener).await, permits.clone().acquire_owned().await.expect("the semaphore is never closed")) };
+            async { (listener.next().await.0, permits.clone().acquire_owned().await.expect("the semaphore is never closed")) };
         let (stream, permit) = tokio::select! {
             () = &mut stopped => break,
             next = next => next,
         };
-        let (reads, writes) = stream.into_split();
+        let (reads, writes) = split(stream);
         let checks = interval_at(Instant::now() + bounds.grace_period, bounds.grace_period);
         let reads = EvictableReader { reads, checks, permits: permits.clone(), metrics: metrics.clone() };
         let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
@@ -113,7 +112,7 @@ fn is_full(permits: &Semaphore) -> bool {
 
 /// Read half that waits for more data only until another connection needs the permit.
 struct EvictableReader {
-    reads: OwnedReadHalf,
+    reads: ReadHalf<Stream>,
     /// Ticks when it is time to check whether the port is full.
     checks: Interval,
     permits: Arc<Semaphore>,
@@ -135,7 +134,7 @@ impl AsyncRead for EvictableReader {
 
 /// Write half that times out if the client does not read.
 struct TimeoutWriter {
-    writes: OwnedWriteHalf,
+    writes: WriteHalf<Stream>,
     taken_within: Duration,
     /// Timeout that runs while the socket buffer is full.
     stuck: Option<Pin<Box<Sleep>>>,
@@ -173,6 +172,7 @@ impl AsyncWrite for TimeoutWriter {
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
+    use tokio::net::TcpListener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
     use tokio::sync::Notify;

@@ -53,10 +53,11 @@ use super::{
 };
 use crate::consensus::Consistency;
 use crate::consensus::admission::PriorityClass;
-use crate::domain::{self, Command, LedgerView};
+use crate::domain::{self, Caller, Command, Credential, FeatureLevel, LedgerView, Role};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::CallKind;
+use crate::transport::connection::listener::Listener;
 use crate::transport::errors::{Effect, Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
@@ -84,7 +85,7 @@ pub async fn serve_webhooks<N: LedgerNode>(
 
 /// Like [`serve_webhooks`], but authenticates each notification with the secrets of that moment.
 pub async fn serve_with_shared_secrets<N: LedgerNode>(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     handler: Handler<N>,
     secrets: SharedSecrets,
     midtrans_status: Option<String>,
@@ -242,13 +243,22 @@ impl<N: LedgerNode> WebhookServer<N> {
     async fn record(&self, command: Command, deadline: Instant) -> WebhookResponse {
         let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else { return self.shed() };
         let within = deadline.saturating_duration_since(Instant::now());
-        let committed = self.commit(command, within);
+        let committed = self.commit(self.signed(command), within);
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
             // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
             let unawaited = timeout_at(Instant::now(), committed).await;
             return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
         }
         committed.await
+    }
+
+    /// Marks a payment as coming from a signed notice, once the log has room for that.
+    fn signed(&self, command: Command) -> Command {
+        let Command::RecordPayment { payment, .. } = &command else { return command };
+        match Caller::new(Role::Gateway, payment.gateway.as_str(), Credential::SignedNotice) {
+            Ok(gateway) if self.handler.node().level() >= FeatureLevel::ONE => command.given_by(gateway),
+            _ => command,
+        }
     }
 
     async fn commit(&self, command: Command, within: Duration) -> WebhookResponse {

@@ -23,6 +23,7 @@ use crate::storage::StorageError;
 use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimiter};
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
+use crate::transport::security::Rights;
 use crate::transport::wire::{self, validate};
 use read_pool::{ReadPool, ReadPoolError};
 
@@ -40,8 +41,8 @@ pub(super) fn stop_for(on_storage_error: &OnStorageError, error: &StorageError) 
 pub(super) struct CodeBudget(u32);
 
 impl CodeBudget {
-    pub(super) fn per_response() -> Self {
-        Self(limits::RESPONSE_CODES_MAX)
+    pub(super) fn per_response(rights: &Rights) -> Self {
+        Self(if rights.sees_codes() { limits::RESPONSE_CODES_MAX } else { 0 })
     }
 }
 
@@ -120,7 +121,7 @@ impl<N: LedgerNode> Handler<N> {
         // A unary order already holds a permit from load shedding, for an order or for a batch.
         // Anything that contains a payment is left to the proposal queue.
         let has_no_permit =
-            class == PriorityClass::Batch || (stream.is_some() && matches!(commands[..], [Command::PlaceOrder { .. }]));
+            class == PriorityClass::Batch || (stream.is_some() && class == PriorityClass::NewOrder && commands.len() == 1);
         if has_no_permit && !self.inner.limiter.would_admit(CallKind::NewOrder) {
             self.inner.node.shed(class);
             return Err(Failure::new(
@@ -153,11 +154,11 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Submits one command and converts its reply for the wire.
-    pub(super) async fn submit_one(&self, command: Command, within: Duration) -> Result<CommandResponse, Failure> {
+    pub(super) async fn submit_one(&self, command: Command, rights: &Rights, within: Duration) -> Result<CommandResponse, Failure> {
         let deadline = Instant::now() + within;
-        let submitted = self.submit(vec![command], within).await?;
+        let submitted = self.submit(vec![rights.attribute(command)?], within).await?;
         let reply = submitted.replies.into_iter().next().ok_or_else(unexpected_reply)?;
-        self.command_response(reply, submitted.term, deadline, &mut CodeBudget::per_response()).await
+        self.command_response(reply, submitted.term, deadline, &mut CodeBudget::per_response(rights)).await
     }
 
     /// Submits a batch. `results[i]` is the result of `commands[i]`, whatever happens to the
@@ -166,13 +167,15 @@ impl<N: LedgerNode> Handler<N> {
     pub(super) async fn submit_batch(
         &self,
         batch: v1::SubmitBatchRequest,
+        rights: &Rights,
         stream: Option<&StreamOrder>,
         within: Duration,
     ) -> v1::SubmitBatchResponse {
         let deadline = Instant::now() + within;
         let mut commands = Vec::with_capacity(batch.commands.len());
         let bad: Vec<Option<Failure>> = (batch.commands.iter().enumerate())
-            .map(|(index, command)| validate::batch_command(index, command).map(|command| commands.push(command)).err())
+            .map(|(index, command)| rights.attribute(validate::batch_command(index, command)?))
+            .map(|checked| checked.map(|command| commands.push(command)).err())
             .collect();
         let submitted = if commands.is_empty() {
             Ok(Submitted { term: 0, replies: Vec::new() })
@@ -183,7 +186,7 @@ impl<N: LedgerNode> Handler<N> {
             Ok(submitted) => (submitted.term, submitted.replies.iter()),
             Err(_) => (0, [].iter()),
         };
-        let mut budget = CodeBudget::per_response();
+        let mut budget = CodeBudget::per_response(rights);
         let mut results = Vec::with_capacity(bad.len());
         for bad in bad {
             let answer = match (bad, &submitted) {

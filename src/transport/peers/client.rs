@@ -40,6 +40,7 @@ use crate::proto::raft::{
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
+use crate::transport::security::Dialer;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_peers_client::*;
@@ -125,7 +126,7 @@ impl GrpcPeerLink {
     fn scaled(identity: &ClusterIdentity, node_id: u64, address: &str, heartbeat: Duration) -> Self {
         let scaled = |timeout| limits::scaled_timeout(timeout, heartbeat);
         let connection =
-            |unacknowledged_max| Arc::new(Connection::new(address, scaled(limits::PEER_CONNECT_TIMEOUT), unacknowledged_max));
+            |unacknowledged_max| Arc::new(Connection::new(address, identity.dialer.clone(), scaled(limits::PEER_CONNECT_TIMEOUT), unacknowledged_max));
         let (urgent, bulk) = (connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT))), connection(None));
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
     }
@@ -170,10 +171,11 @@ impl GrpcPeerLink {
     /// Presents a join token. This node has no identity yet.
     pub(crate) async fn admit(
         address: &str,
+        dialer: &Dialer,
         request: crate::proto::raft::AdmitRequest,
         within: Duration,
     ) -> Result<crate::proto::raft::AdmitResponse, Status> {
-        let mut client = Connection::new(address, within, None).client().map_err(Status::invalid_argument)?;
+        let mut client = Connection::new(address, dialer.clone(), within, None).client().map_err(Status::invalid_argument)?;
         let mut request = Request::new(request);
         request.set_timeout(within);
         let response = tokio::time::timeout(within, client.admit(request)).await;

@@ -3,6 +3,7 @@
 //! A host name is resolved only when a connection is opened. A healthy connection to the wrong node
 //! would never break, so a corrected name would never be noticed.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -12,6 +13,7 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::limits;
 use crate::proto::raft::peer_service_client::PeerServiceClient;
+use crate::transport::security::{Connector, Dialer, NodeCertificates, Tls};
 
 pub(super) type Client = PeerServiceClient<Channel>;
 
@@ -20,30 +22,40 @@ pub(super) struct Connection {
     connect_timeout: Duration,
     /// Takes effect only on Linux.
     unacknowledged_max: Option<Duration>,
-    /// The client, and when it was created.
-    current: Mutex<Option<(Client, Instant)>>,
+    dialer: Dialer,
+    current: Mutex<Option<Current>>,
+}
+
+struct Current {
+    client: Client,
+    created: Instant,
+    /// This node's certificates at that time.
+    certificates: Option<Arc<NodeCertificates>>,
 }
 
 impl Connection {
-    pub(super) fn new(address: &str, connect_timeout: Duration, unacknowledged_max: Option<Duration>) -> Self {
-        Self { address: address.to_owned(), connect_timeout, unacknowledged_max, current: Mutex::default() }
+    pub(super) fn new(address: &str, dialer: Dialer, connect_timeout: Duration, unacknowledged_max: Option<Duration>) -> Self {
+        Self { address: address.to_owned(), connect_timeout, unacknowledged_max, dialer, current: Mutex::default() }
     }
 
     /// # Errors
     /// The address is invalid.
     pub(super) fn client(&self) -> Result<Client, String> {
         let mut current = self.current.lock();
-        let (client, _) = match &mut *current {
+        let tls = if let Dialer::Node(tls) = &self.dialer { Some(tls) } else { None };
+        // After a rotation, leave the old connection before the peer stops trusting it.
+        current.take_if(|current| tls.zip(current.certificates.as_ref()).is_some_and(|(tls, used)| !tls.is_current(used)));
+        let current = match &mut *current {
             Some(current) => current,
-            none => none.insert((self.connect_lazily()?, Instant::now())),
+            none => none.insert(Current { client: self.connect_lazily()?, created: Instant::now(), certificates: tls.map(Tls::current) }),
         };
-        Ok(client.clone())
+        Ok(current.client.clone())
     }
 
     /// Makes the next call open a new connection, unless this one is itself new. Calls in flight
     /// finish on the old one.
     pub(super) fn discard(&self) {
-        self.current.lock().take_if(|(_, created)| created.elapsed() >= limits::PEER_RECONNECT_INTERVAL);
+        self.current.lock().take_if(|current| current.created.elapsed() >= limits::PEER_RECONNECT_INTERVAL);
     }
 
     fn connect_lazily(&self) -> Result<Client, String> {
@@ -62,7 +74,7 @@ impl Connection {
             .http2_keep_alive_interval(limits::HTTP2_KEEP_ALIVE_INTERVAL)
             .keep_alive_timeout(limits::HTTP2_KEEP_ALIVE_TIMEOUT)
             .keep_alive_while_idle(true)
-            .connect_with_connector_lazy(tcp);
+            .connect_with_connector_lazy(Connector::Tcp(tcp, self.dialer.clone()));
         Ok(PeerServiceClient::new(channel)
             .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX))

@@ -12,13 +12,14 @@ use super::addresses::other_address_message;
 use super::client::{DialOverrides, GrpcPeerLink};
 use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity, IS_THIS_NODE};
-use super::repeats::Repeats;
+use crate::transport::repeats::Repeats;
 use crate::consensus::LinkError;
 use crate::limits;
 use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response};
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{AppliedMembership, LedgerMeta};
 use crate::transport::errors::{Effect, Reason};
+use crate::transport::security::Dialer;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_peers_contact::*;
@@ -38,12 +39,12 @@ pub struct JoinRefusal {
     pub is_about_serial_key: bool,
 }
 
-/// Calls [`request_admission`] without a serial key to compare.
+/// Calls [`request_admission`] in plaintext, and without a serial key to compare.
 ///
 /// # Errors
 /// A member's permanent refusal.
 pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &AdvertisedAddresses) -> Result<Admitted, String> {
-    request_admission(token, joiner, at, &[]).await.map_err(|refusal| refusal.message)
+    request_admission(token, joiner, at, &[], &Dialer::Plaintext).await.map_err(|refusal| refusal.message)
 }
 
 /// Asks the members listed in the token, and any leader that they name, until one admits this node.
@@ -56,6 +57,7 @@ pub async fn request_admission(
     joiner: [u8; 16],
     at: &AdvertisedAddresses,
     serial_key_check: &[u8],
+    dialer: &Dialer,
 ) -> Result<Admitted, JoinRefusal> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
@@ -76,7 +78,7 @@ pub async fn request_admission(
         // members.
         let mut of_another = Vec::new();
         for address in std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses) {
-            let told = match GrpcPeerLink::admit(address, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
+            let told = match GrpcPeerLink::admit(address, dialer, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
                 Ok(answer) => match answer.result {
                     Some(admit_response::Result::Admitted(admitted)) if admitted.node_id > 0 => return Ok(admitted),
                     Some(admit_response::Result::AskLeader(ask)) => {

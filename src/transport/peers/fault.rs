@@ -8,6 +8,7 @@ use tonic_types::StatusExt;
 
 use super::identity::{BELONGS_TO_NO_CLUSTER, REACHED_ANOTHER_NODE};
 use crate::transport::errors::Reason;
+use crate::transport::security::HandshakeError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
@@ -22,6 +23,8 @@ pub enum Cause {
     NoCluster,
     /// The node responds, but has another serial key.
     SerialKey,
+    /// One side refuses the other's certificate, or only one uses TLS.
+    Tls,
     /// Any other failure of the connection.
     Network,
 }
@@ -37,6 +40,7 @@ impl Cause {
             Self::WrongPeer => "wrong_peer",
             Self::NoCluster => "no_cluster",
             Self::SerialKey => "serial_key",
+            Self::Tls => "tls",
             Self::Network => "network",
         }
     }
@@ -52,6 +56,7 @@ impl Cause {
                 "start that node on its own data directory; if its disk is lost, replace it with `stampede member replace`"
             }
             Self::SerialKey => "restart the node that differs with the same serials.key_file as the others",
+            Self::Tls => "check that both sides use TLS, and compare their folders with `stampede cert inspect`",
             Self::Network => "check the address, and the network and any proxy on the way to it",
         }
     }
@@ -89,6 +94,9 @@ impl Fault {
     #[must_use]
     pub fn of_error(error: &(dyn Error + 'static)) -> Self {
         let reason = chain(error).last().unwrap_or(error);
+        if reason.is::<HandshakeError>() {
+            return Self::new(Cause::Tls, reason.to_string());
+        }
         // hyper-util does not export the type of this error.
         if chain(error).any(|error| error.to_string() == "dns error") {
             return Self::new(Cause::Dns, format!("the host name does not resolve: {reason}"));
@@ -108,6 +116,7 @@ impl Fault {
             _ if is(Reason::OtherCluster) || is(Reason::SameNode) => Self::new(Cause::WrongPeer, message),
             _ if is(Reason::PeerRefused) && message.contains(REACHED_ANOTHER_NODE) => Self::new(Cause::WrongPeer, message),
             _ if is(Reason::PeerRefused) && message.contains(BELONGS_TO_NO_CLUSTER) => Self::new(Cause::NoCluster, message),
+            _ if is(Reason::TlsRequired) || is(Reason::CredentialsInvalid) => Self::new(Cause::Tls, message),
             Code::Unimplemented => Self::new(Cause::WrongPeer, "the server there is not the peer port of a node"),
             Code::DeadlineExceeded => Self::new(Cause::Timeout, message),
             _ => status.source().map_or_else(|| Self::new(Cause::Network, message), Self::of_error),

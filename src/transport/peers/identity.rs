@@ -10,11 +10,12 @@ use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic_types::StatusExt;
 
 use super::addresses::Addresses;
-use super::repeats::Repeats;
+use crate::transport::repeats::Repeats;
 use crate::domain::KeyCheck;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
 use crate::transport::errors::{ERROR_DOMAIN, Failure, Reason};
+use crate::transport::security::Dialer;
 
 const CLUSTER_ID: &str = "stampede-cluster-id";
 const CLUSTER_NAME: &str = "stampede-cluster-name";
@@ -38,6 +39,8 @@ pub struct ClusterIdentity {
     logged: Arc<Mutex<Repeats>>,
     /// Check value of this node's serial key, or empty if it is unknown.
     pub(crate) serial_key_check: bytes::Bytes,
+    /// Proves this identity to the peers.
+    pub(super) dialer: Dialer,
 }
 
 /// Permanent rejection by another member, which this node cannot repair by itself.
@@ -112,6 +115,7 @@ impl ClusterIdentity {
             banned: watch::Sender::new(None),
             logged: Arc::default(),
             serial_key_check: bytes::Bytes::new(),
+            dialer: Dialer::Plaintext,
         }
     }
 
@@ -120,6 +124,11 @@ impl ClusterIdentity {
     #[must_use]
     pub fn reached_at(self, peer_address: &str) -> Self {
         Self { peer_address: peer_address.into(), ..self }
+    }
+
+    #[must_use]
+    pub fn with_dialer(self, dialer: Dialer) -> Self {
+        Self { dialer, ..self }
     }
 
     /// Lets `init` and joins compare serial keys.

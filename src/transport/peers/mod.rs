@@ -15,7 +15,6 @@ mod identity;
 mod join;
 mod metrics;
 mod probe;
-mod repeats;
 pub mod token;
 
 pub use addresses::Addresses;

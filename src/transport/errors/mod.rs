@@ -7,20 +7,18 @@
 //!
 //! Consensus decides whether a command took effect. This module only names the result.
 
+mod of_consensus;
+
 use std::collections::HashMap;
 use std::time::Duration;
 
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
-use crate::consensus::{
-    InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError, TransferError, UnknownReason,
-};
 use crate::domain::Refusal;
 use crate::limits;
 use crate::planted::Bug;
 use crate::proto::v1;
-use crate::storage::cluster::ClusterRefusal;
 
 /// The `domain` of `google.rpc.ErrorInfo`.
 pub const ERROR_DOMAIN: &str = "stampede";
@@ -81,8 +79,12 @@ macro_rules! reasons {
 reasons! {
     /// A field violates a limit. Nothing was proposed.
     InvalidField "INVALID_FIELD" InvalidArgument None;
+    // The caller is not authenticated.
+    TlsRequired "TLS_REQUIRED" Unauthenticated None;
+    CredentialsInvalid "CREDENTIALS_INVALID" Unauthenticated None;
     // Refusals by the ledger, in order of precedence.
     LevelTooLow "LEVEL_TOO_LOW" FailedPrecondition None;
+    NotPermitted "NOT_PERMITTED" PermissionDenied None;
     SeriesReused "SERIES_REUSED" AlreadyExists None;
     OrderIdReused "ORDER_ID_REUSED" AlreadyExists None;
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
@@ -123,6 +125,9 @@ reasons! {
     MemberRunning "MEMBER_RUNNING" FailedPrecondition None;
     LedgersDisagree "LEDGERS_DISAGREE" FailedPrecondition None;
     LevelUnsupported "LEVEL_UNSUPPORTED" FailedPrecondition None;
+    KeyUnknown "KEY_UNKNOWN" NotFound None;
+    KeyIdReused "KEY_ID_REUSED" AlreadyExists None;
+    KeysFull "KEYS_FULL" FailedPrecondition None;
     // Peer calls.
     SameNode "SAME_NODE" PermissionDenied None;
     OtherCluster "OTHER_CLUSTER" PermissionDenied None;
@@ -145,6 +150,7 @@ reasons! {
     SerialKeyMismatch "SERIAL_KEY_MISMATCH" Internal Unknown;
     StorageFailed "STORAGE_FAILED" Internal Unknown;
     NodeStopped "NODE_STOPPED" Unavailable Unknown;
+    AccessRevoked "ACCESS_REVOKED" Unauthenticated Unknown;
     InitIncomplete "INIT_INCOMPLETE" Unavailable Unknown;
     FinalizeIncomplete "FINALIZE_INCOMPLETE" Unavailable Unknown;
 }
@@ -203,6 +209,7 @@ impl Failure {
     pub fn refused(refusal: Refusal, receipt: Option<v1::Receipt>) -> Self {
         let reason = match refusal {
             Refusal::LevelTooLow => Reason::LevelTooLow,
+            Refusal::NotPermitted => Reason::NotPermitted,
             Refusal::SeriesReused { .. } => Reason::SeriesReused,
             Refusal::OrderIdReused { .. } => Reason::OrderIdReused,
             Refusal::PaymentIdReused { .. } => Reason::PaymentIdReused,
@@ -335,125 +342,15 @@ impl From<Failure> for Status {
     }
 }
 
-impl From<RetryReason> for Reason {
-    fn from(reason: RetryReason) -> Self {
-        match reason {
-            RetryReason::NoLeader => Self::NoLeader,
-            RetryReason::LeaderUnreachable => Self::LeaderUnreachable,
-            RetryReason::Overloaded => Self::Overloaded,
-            RetryReason::DiskLow => Self::DiskLow,
-            RetryReason::NotInTime => Self::NotInTime,
-            RetryReason::Draining => Self::Draining,
-            RetryReason::LedgerDiffers => Self::LedgerDiffers,
-        }
-    }
-}
-
-impl From<&SubmitError> for Failure {
-    fn from(error: &SubmitError) -> Self {
-        let reason = match error {
-            SubmitError::Retry { reason, .. } => (*reason).into(),
-            SubmitError::Unknown { reason: UnknownReason::Deadline, .. } => Reason::OutcomeUnknown,
-            SubmitError::Unknown { reason: UnknownReason::LeaderChanged, .. } => Reason::LeaderChanged,
-            SubmitError::LevelTooLow(_) => Reason::LevelTooLow,
-            SubmitError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
-impl From<&ReadError> for Failure {
-    fn from(error: &ReadError) -> Self {
-        let reason = match error {
-            ReadError::Retry { reason, .. } => (*reason).into(),
-            ReadError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
-impl From<InitError> for Failure {
-    fn from(error: InitError) -> Self {
-        let reason = match &error {
-            InitError::AlreadyInitialized => Reason::AlreadyInitialized,
-            // Every member has already joined at this point.
-            InitError::Members(_) => Reason::InitIncomplete,
-            InitError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
-impl From<TransferError> for Failure {
-    fn from(error: TransferError) -> Self {
-        let reason = match &error {
-            TransferError::NotLeader { .. } => Reason::NotLeader,
-            TransferError::NotEligible(_) => Reason::NotEligible,
-            TransferError::Deadline => Reason::OutcomeUnknown,
-            TransferError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
-impl From<MemberError> for Failure {
-    fn from(error: MemberError) -> Self {
-        let reason = match &error {
-            MemberError::NotLeader { .. } => Reason::NotLeader,
-            MemberError::InProgress(_) => Reason::ChangeInProgress,
-            MemberError::Unknown(_) => Reason::MemberUnknown,
-            MemberError::Full(_) | MemberError::Token(ClusterRefusal::TokensFull) => Reason::MembersFull,
-            MemberError::Behind { .. } | MemberError::Silent(_) => Reason::MemberBehind,
-            MemberError::QuorumAtRisk(_) => Reason::QuorumAtRisk,
-            MemberError::AddressInUse { .. } => Reason::AddressInUse,
-            MemberError::Running { .. } => Reason::MemberRunning,
-            MemberError::LevelTooLow(_) => Reason::LevelTooLow,
-            MemberError::Token(_) => Reason::TokenRefused,
-            MemberError::LedgersDisagree => Reason::LedgersDisagree,
-            MemberError::LevelUnsupported(_) => Reason::LevelUnsupported,
-            MemberError::FinalizeIncomplete(_) => Reason::FinalizeIncomplete,
-            MemberError::Deadline => Reason::OutcomeUnknown,
-            MemberError::LeaderChanged => Reason::LeaderChanged,
-            MemberError::Stopped(_) => Reason::NodeStopped,
-        };
-        let failure = Self::new(reason, error.to_string());
-        match error {
-            MemberError::Behind { lag, .. } => failure.with("lag", lag),
-            _ => failure,
-        }
-    }
-}
-
-impl From<SnapshotError> for Failure {
-    fn from(error: SnapshotError) -> Self {
-        let reason = match &error {
-            SnapshotError::Deadline => Reason::OutcomeUnknown,
-            SnapshotError::NothingApplied => Reason::NothingApplied,
-            SnapshotError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
-impl From<PeerError> for Failure {
-    fn from(error: PeerError) -> Self {
-        let reason = match &error {
-            PeerError::Refused(_) => Reason::PeerRefused,
-            PeerError::Unknown(_) => Reason::LeaderChanged,
-            PeerError::Stopped(_) => Reason::NodeStopped,
-        };
-        Self::new(reason, error.to_string())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     const PROTO: &str = concat!(
-        include_str!("../../proto/stampede/v1/issuance.proto"),
-        include_str!("../../proto/stampede/admin/v1/admin.proto"),
-        include_str!("../../proto/stampede/raft/v1/raft.proto"),
+        include_str!("../../../proto/stampede/v1/issuance.proto"),
+        include_str!("../../../proto/stampede/admin/v1/admin.proto"),
+        include_str!("../../../proto/stampede/admin/v1/keys.proto"),
+        include_str!("../../../proto/stampede/raft/v1/raft.proto"),
     );
 
     /// Parses the `CODE REASON effect` rows in the proto comments. A row without an effect belongs

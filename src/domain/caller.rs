@@ -1,0 +1,189 @@
+//! Callers and their roles, and the commands that each may give.
+//!
+//! A command enters the log together with its caller, and the ledger checks the caller's rights when
+//! it applies it. So a command has the same rights at whichever node it arrives.
+
+use std::fmt;
+
+use super::command::Command;
+use super::names::{AccountId, Gateway, InvalidValue};
+use crate::limits;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// Sells stamps to its own accounts.
+    Portal,
+    /// Records payments under its own name.
+    Gateway,
+    /// Checks printed codes.
+    Verifier,
+    /// Helps buyers, and settles refunds.
+    Clerk,
+    /// Reads everything but printed codes.
+    Auditor,
+    /// Runs the cluster.
+    Operator,
+    Admin,
+}
+
+impl Role {
+    pub const ALL: [Self; 7] = [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Portal => "portal",
+            Self::Gateway => "gateway",
+            Self::Verifier => "verifier",
+            Self::Clerk => "clerk",
+            Self::Auditor => "auditor",
+            Self::Operator => "operator",
+            Self::Admin => "admin",
+        }
+    }
+
+    /// # Errors
+    /// No role has this name.
+    pub fn named(name: &str) -> Result<Self, String> {
+        let unknown = || format!("must be one of {}", Self::ALL.map(Self::name).join(", "));
+        Self::ALL.into_iter().find(|role| role.name() == name).ok_or_else(unknown)
+    }
+}
+
+/// The proof of a caller's identity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Credential {
+    Certificate,
+    ApiKey,
+    /// Access to a socket on the node's machine.
+    LocalSocket,
+    /// A webhook notification that carries the gateway's signature or token.
+    SignedNotice,
+}
+
+impl Credential {
+    pub const ALL: [Self; 4] = [Self::Certificate, Self::ApiKey, Self::LocalSocket, Self::SignedNotice];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Certificate => "certificate",
+            Self::ApiKey => "api_key",
+            Self::LocalSocket => "local_socket",
+            Self::SignedNotice => "signed_notice",
+        }
+    }
+}
+
+/// Up to `N` printable ASCII characters, stored inline so that a copy allocates nothing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct ShortText<const N: usize> {
+    bytes: [u8; N],
+    length: u8,
+}
+
+impl<const N: usize> ShortText<N> {
+    /// # Errors
+    /// Names the limit that `text` breaks.
+    pub fn new(text: &str) -> Result<Self, InvalidValue> {
+        if !text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) {
+            return Err(InvalidValue::Characters { allowed: "printable ASCII" });
+        }
+        let length = u8::try_from(text.len()).ok().filter(|_| text.len() <= N);
+        let length = length.ok_or(InvalidValue::Length { min: 0, max: N, got: text.len() })?;
+        let mut bytes = [0; N];
+        bytes[..text.len()].copy_from_slice(text.as_bytes());
+        Ok(Self { bytes, length })
+    }
+
+    #[must_use]
+    pub fn as_str(&self) -> &str {
+        str::from_utf8(&self.bytes[..self.length.into()]).expect("the text is ASCII")
+    }
+}
+
+impl<const N: usize> fmt::Debug for ShortText<N> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.as_str().fmt(f)
+    }
+}
+
+/// An authenticated caller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Caller {
+    pub role: Role,
+    pub credential: Credential,
+    name: ShortText<{ limits::GATEWAY_CHARS_MAX }>,
+    accounts: Option<ShortText<{ limits::ACCOUNT_PREFIX_CHARS_MAX }>>,
+}
+
+impl Caller {
+    /// # Errors
+    /// The name breaks the limits of a gateway's name, which it may have to equal.
+    pub fn new(role: Role, name: &str, credential: Credential) -> Result<Self, InvalidValue> {
+        Gateway::new(name)?;
+        Ok(Self { role, credential, name: ShortText::new(name)?, accounts: None })
+    }
+
+    /// Sets the prefix of a portal's account ids. An empty one matches every account.
+    ///
+    /// # Errors
+    /// No account id could start with it.
+    pub fn with_accounts(self, prefix: Option<&str>) -> Result<Self, InvalidValue> {
+        prefix.filter(|prefix| !prefix.is_empty()).map(AccountId::new).transpose()?;
+        Ok(Self { accounts: prefix.map(ShortText::new).transpose()?, ..self })
+    }
+
+    #[must_use]
+    pub fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    /// The prefix of a portal's account ids, unless it is the default: the name and a dot.
+    #[must_use]
+    pub fn accounts(&self) -> Option<&str> {
+        self.accounts.as_ref().map(ShortText::as_str)
+    }
+
+    /// Whether the caller may know of this account's orders.
+    #[must_use]
+    pub fn sees_account(&self, account: &AccountId) -> bool {
+        match (self.role, self.accounts()) {
+            (Role::Portal, Some(prefix)) => account.as_str().starts_with(prefix),
+            // A name has no dot, so two portals never share an account.
+            (Role::Portal, None) => account.as_str().split_once('.').is_some_and(|(portal, _)| portal == self.name()),
+            (Role::Clerk | Role::Auditor | Role::Admin, _) => true,
+            (Role::Gateway | Role::Verifier | Role::Operator, _) => false,
+        }
+    }
+
+    /// Whether the caller gets printed codes.
+    #[must_use]
+    pub const fn sees_codes(&self) -> bool {
+        matches!(self.role, Role::Portal | Role::Clerk | Role::Admin)
+    }
+
+    /// Whether the role allows the command, as far as the command itself shows. The ledger also checks
+    /// the account of an existing order.
+    #[must_use]
+    pub fn may_give(&self, command: &Command) -> bool {
+        match (self.role, command) {
+            (_, Command::Attributed(_)) => false,
+            (Role::Portal, Command::PlaceOrder { account, .. }) => self.sees_account(account),
+            (Role::Gateway, Command::RecordPayment { payment, .. }) => payment.gateway.as_str() == self.name(),
+            (Role::Portal, Command::CancelOrder { .. } | Command::VoidOrder { .. } | Command::StampDocument { .. })
+            | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
+            | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
+            | (Role::Operator, Command::OpenSeries(_))
+            | (Role::Admin, _) => true,
+            _ => false,
+        }
+    }
+}
+
+/// The role and the name, such as `clerk refunds`.
+impl fmt::Display for Caller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.role.name(), self.name())
+    }
+}

@@ -1,0 +1,20 @@
+//! Rights of a command's caller. They are checked before anything else, so that not even a replay
+//! shows one portal the order of another.
+
+use crate::domain::caller::{Caller, Role};
+use crate::domain::command::Command;
+use crate::domain::decision::Refusal;
+use crate::domain::ledger::LedgerView;
+
+pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Command) -> Result<Option<Refusal>, V::Error> {
+    if !caller.may_give(command) {
+        return Ok(Some(Refusal::NotPermitted));
+    }
+    let (Role::Portal, Command::CancelOrder { order } | Command::VoidOrder { order } | Command::StampDocument { order, .. }) =
+        (caller.role, command)
+    else {
+        return Ok(None);
+    };
+    // To a portal, the order of another one does not exist.
+    Ok(view.order(*order)?.filter(|order| !caller.sees_account(&order.account)).map(|_| Refusal::OrderUnknown))
+}

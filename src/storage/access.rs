@@ -1,0 +1,117 @@
+//! API keys and revoked certificates: replicated state of the cluster, like its join tokens.
+//!
+//! A key's secret has 256 random bits, so its plain hash is safe to store and to export.
+
+use std::collections::BTreeMap;
+
+use crate::domain::{Caller, LedgerTime};
+use crate::limits::API_KEYS_MAX;
+
+/// Chosen by the caller that creates the key. It is not secret.
+pub type KeyId = [u8; 8];
+/// The BLAKE3 hash of a certificate's public key. Unlike its signature, that has only one encoding.
+pub type PublicKeyHash = [u8; 32];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccessChange {
+    /// `secret` is the BLAKE3 hash of the key's secret.
+    CreateKey { id: KeyId, secret: [u8; 32], holder: Caller },
+    RevokeKey { id: KeyId },
+    RevokeCertificate { public_key: PublicKeyHash, revoked: RevokedCertificate },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ApiKey {
+    pub secret: [u8; 32],
+    pub holder: Caller,
+    pub created_at: LedgerTime,
+    pub revoked_at: Option<LedgerTime>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RevokedCertificate {
+    pub holder: Caller,
+    pub expires_at: LedgerTime,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum AccessRefusal {
+    #[error("no key has this id")]
+    KeyUnknown,
+    #[error("the id belongs to another key, or to one that is revoked")]
+    KeyIdReused,
+    #[error("the limit of {API_KEYS_MAX} keys in use, or of as many revoked certificates, is reached")]
+    KeysFull,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct AccessState {
+    /// A revoked key stays until its room is needed.
+    pub keys: BTreeMap<KeyId, ApiKey>,
+    pub revoked_certificates: BTreeMap<PublicKeyHash, RevokedCertificate>,
+}
+
+impl AccessState {
+    /// Applies a change at the ledger time `now`. Each is idempotent.
+    ///
+    /// # Errors
+    /// The change is refused, and has no effect.
+    pub fn apply(&mut self, change: AccessChange, now: LedgerTime) -> Result<(), AccessRefusal> {
+        match change {
+            AccessChange::CreateKey { id, secret, holder } => {
+                self.create(id, ApiKey { secret, holder, created_at: now, revoked_at: None })?;
+            }
+            AccessChange::RevokeKey { id } => {
+                self.keys.get_mut(&id).ok_or(AccessRefusal::KeyUnknown)?.revoked_at.get_or_insert(now);
+            }
+            AccessChange::RevokeCertificate { public_key, revoked } => {
+                let revoked_certificates = &mut self.revoked_certificates;
+                if revoked_certificates.len() >= API_KEYS_MAX && !revoked_certificates.contains_key(&public_key) {
+                    let expired = revoked_certificates.iter().find(|(_, other)| other.expires_at < now).map(|(hash, _)| *hash);
+                    revoked_certificates.remove(&expired.ok_or(AccessRefusal::KeysFull)?);
+                }
+                let known = revoked_certificates.entry(public_key).or_insert(revoked);
+                known.expires_at = known.expires_at.max(revoked.expires_at);
+            }
+        }
+        Ok(())
+    }
+
+    fn create(&mut self, id: KeyId, key: ApiKey) -> Result<(), AccessRefusal> {
+        if let Some(known) = self.keys.get(&id) {
+            let is_repeat = ApiKey { created_at: known.created_at, ..key } == *known;
+            return if is_repeat { Ok(()) } else { Err(AccessRefusal::KeyIdReused) };
+        }
+        if self.keys.len() >= API_KEYS_MAX {
+            let oldest_revoked = self.keys.iter().filter_map(|(id, key)| Some((key.revoked_at?, *id))).min();
+            self.keys.remove(&oldest_revoked.ok_or(AccessRefusal::KeysFull)?.1);
+        }
+        self.keys.insert(id, key);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::domain::{Credential, Role};
+
+    fn create(number: usize, secret: u8) -> AccessChange {
+        let holder = Caller::new(Role::Clerk, "refunds", Credential::ApiKey).unwrap();
+        AccessChange::CreateKey { id: (number as u64).to_be_bytes(), secret: [secret; 32], holder }
+    }
+
+    #[test]
+    fn revoked_key_stays_revoked_and_makes_room() {
+        let mut state = AccessState::default();
+        let mut apply = |change| state.apply(change, LedgerTime(5));
+        let revoke = AccessChange::RevokeKey { id: [0; 8] };
+        assert_eq!(apply(revoke), Err(AccessRefusal::KeyUnknown));
+        assert!((0..API_KEYS_MAX).all(|number| apply(create(number, 1)).is_ok()));
+        assert_eq!([apply(create(0, 1)), apply(create(0, 2))], [Ok(()), Err(AccessRefusal::KeyIdReused)]);
+        assert_eq!(apply(create(API_KEYS_MAX, 1)), Err(AccessRefusal::KeysFull));
+        assert_eq!([apply(revoke), apply(revoke), apply(create(0, 1))], [Ok(()), Ok(()), Err(AccessRefusal::KeyIdReused)]);
+        assert_eq!(apply(create(API_KEYS_MAX, 1)), Ok(()));
+        assert_eq!(state.keys.len(), API_KEYS_MAX);
+    }
+}

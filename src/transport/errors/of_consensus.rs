@@ -1,0 +1,122 @@
+//! Conversion of the errors of consensus to API errors.
+
+use super::{Failure, Reason};
+use crate::consensus::{
+    InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError, TransferError, UnknownReason,
+};
+use crate::storage::access::AccessRefusal;
+use crate::storage::cluster::ClusterRefusal;
+
+impl From<RetryReason> for Reason {
+    fn from(reason: RetryReason) -> Self {
+        match reason {
+            RetryReason::NoLeader => Self::NoLeader,
+            RetryReason::LeaderUnreachable => Self::LeaderUnreachable,
+            RetryReason::Overloaded => Self::Overloaded,
+            RetryReason::DiskLow => Self::DiskLow,
+            RetryReason::NotInTime => Self::NotInTime,
+            RetryReason::Draining => Self::Draining,
+            RetryReason::LedgerDiffers => Self::LedgerDiffers,
+        }
+    }
+}
+
+impl From<&SubmitError> for Failure {
+    fn from(error: &SubmitError) -> Self {
+        let reason = match error {
+            SubmitError::Retry { reason, .. } => (*reason).into(),
+            SubmitError::Unknown { reason: UnknownReason::Deadline, .. } => Reason::OutcomeUnknown,
+            SubmitError::Unknown { reason: UnknownReason::LeaderChanged, .. } => Reason::LeaderChanged,
+            SubmitError::LevelTooLow(_) => Reason::LevelTooLow,
+            SubmitError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<&ReadError> for Failure {
+    fn from(error: &ReadError) -> Self {
+        let reason = match error {
+            ReadError::Retry { reason, .. } => (*reason).into(),
+            ReadError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<InitError> for Failure {
+    fn from(error: InitError) -> Self {
+        let reason = match &error {
+            InitError::AlreadyInitialized => Reason::AlreadyInitialized,
+            // Every member has already joined at this point.
+            InitError::Members(_) => Reason::InitIncomplete,
+            InitError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<TransferError> for Failure {
+    fn from(error: TransferError) -> Self {
+        let reason = match &error {
+            TransferError::NotLeader { .. } => Reason::NotLeader,
+            TransferError::NotEligible(_) => Reason::NotEligible,
+            TransferError::Deadline => Reason::OutcomeUnknown,
+            TransferError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<MemberError> for Failure {
+    fn from(error: MemberError) -> Self {
+        let reason = match &error {
+            MemberError::NotLeader { .. } => Reason::NotLeader,
+            MemberError::InProgress(_) => Reason::ChangeInProgress,
+            MemberError::Unknown(_) => Reason::MemberUnknown,
+            MemberError::Full(_) | MemberError::Token(ClusterRefusal::TokensFull) => Reason::MembersFull,
+            MemberError::Behind { .. } | MemberError::Silent(_) => Reason::MemberBehind,
+            MemberError::QuorumAtRisk(_) => Reason::QuorumAtRisk,
+            MemberError::AddressInUse { .. } => Reason::AddressInUse,
+            MemberError::Running { .. } => Reason::MemberRunning,
+            MemberError::LevelTooLow(_) => Reason::LevelTooLow,
+            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyUnknown)) => Reason::KeyUnknown,
+            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyIdReused)) => Reason::KeyIdReused,
+            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeysFull)) => Reason::KeysFull,
+            MemberError::Token(_) => Reason::TokenRefused,
+            MemberError::LedgersDisagree => Reason::LedgersDisagree,
+            MemberError::LevelUnsupported(_) => Reason::LevelUnsupported,
+            MemberError::FinalizeIncomplete(_) => Reason::FinalizeIncomplete,
+            MemberError::Deadline => Reason::OutcomeUnknown,
+            MemberError::LeaderChanged => Reason::LeaderChanged,
+            MemberError::Stopped(_) => Reason::NodeStopped,
+        };
+        let failure = Self::new(reason, error.to_string());
+        match error {
+            MemberError::Behind { lag, .. } => failure.with("lag", lag),
+            _ => failure,
+        }
+    }
+}
+
+impl From<SnapshotError> for Failure {
+    fn from(error: SnapshotError) -> Self {
+        let reason = match &error {
+            SnapshotError::Deadline => Reason::OutcomeUnknown,
+            SnapshotError::NothingApplied => Reason::NothingApplied,
+            SnapshotError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}
+
+impl From<PeerError> for Failure {
+    fn from(error: PeerError) -> Self {
+        let reason = match &error {
+            PeerError::Refused(_) => Reason::PeerRefused,
+            PeerError::Unknown(_) => Reason::LeaderChanged,
+            PeerError::Stopped(_) => Reason::NodeStopped,
+        };
+        Self::new(reason, error.to_string())
+    }
+}

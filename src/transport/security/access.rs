@@ -1,0 +1,157 @@
+//! Authentication of each gRPC call, and its check against the [`table`].
+//!
+//! Credentials are always checked if there are any, so that clients can get theirs before roles are
+//! enforced. An API key outranks the connection's certificate, which may be that of a proxy.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, TryFutureExt as _};
+use hyper::header::AUTHORIZATION;
+use hyper::{HeaderMap, Request, Response};
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::service::Routes;
+
+use super::accept::{Proof, Remote};
+use super::api_key::{self, SecretKey};
+use super::certificate::Holder;
+use super::denials::{Denial, Denials};
+use super::revocable::{Grant, Revocable};
+use super::rights::Rights;
+use super::table::{self, Allowed};
+use super::tls::{Tls, TlsMode};
+use crate::domain::{Caller, Credential, Role};
+use crate::storage::RocksLedger;
+use crate::storage::access::AccessState;
+use crate::transport::errors::Failure;
+
+/// The access policy of a node. The default checks nothing.
+#[derive(Clone, Default)]
+pub struct Access(Option<Arc<Policy>>);
+
+struct Policy {
+    /// Callers without credentials are denied.
+    enforces_roles: bool,
+    requires_tls: bool,
+    /// The cluster of the node's certificate, or empty without TLS.
+    cluster: String,
+    ledger: RocksLedger,
+    denials: Arc<Denials>,
+}
+
+/// The reason why a call is denied, and its message.
+type Denied = (Denial, String);
+
+impl Access {
+    #[must_use]
+    pub fn new(enforces_roles: bool, tls: Option<&Tls>, ledger: RocksLedger, denials: Arc<Denials>) -> Self {
+        let requires_tls = tls.is_some_and(|tls| tls.mode == TlsMode::Require);
+        let cluster = tls.map(|tls| tls.current().cluster.clone()).unwrap_or_default();
+        Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, denials })))
+    }
+
+    /// Checks a call, and attaches its caller's [`Rights`]. The result ends its response if the
+    /// credentials are revoked.
+    ///
+    /// # Errors
+    /// `TLS_REQUIRED`, `CREDENTIALS_INVALID` or `NOT_PERMITTED`.
+    pub(crate) fn authorize<B>(&self, request: &mut Request<B>, remote: &Remote) -> Result<Revocable, Failure> {
+        let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
+        let (state, level) = policy.ledger.access();
+        let checked = policy.check(request.uri().path(), request.headers(), remote.proof(), &state);
+        let checked = checked.map_err(|(denial, message)| policy.denials.deny(denial, remote.address, message))?;
+        let Some((caller, grant)) = checked else { return Ok(Revocable::NEVER) };
+        request.extensions_mut().insert(Rights::new(caller, remote.address, level, policy.denials.clone()));
+        Ok(Revocable::new(grant, &policy.ledger))
+    }
+}
+
+impl Policy {
+    /// Returns the caller, or `None` if the call is allowed without one.
+    fn check(&self, path: &str, headers: &HeaderMap, proof: &Proof, state: &AccessState) -> Result<Option<(Caller, Grant)>, Denied> {
+        let (method, allowed) = table::row(path).map_or(("this method", None), |(method, allowed)| (method, Some(allowed)));
+        let is_plaintext = matches!(proof, Proof::Plaintext);
+        if allowed == Some(Allowed::Anyone) {
+            return Ok(None);
+        }
+        if is_plaintext && self.requires_tls {
+            return Err((Denial::TlsRequired, "this port requires TLS".to_owned()));
+        }
+        let invalid = |problem| (Denial::CredentialsInvalid, problem);
+        if allowed == Some(Allowed::Nodes) {
+            match proof {
+                Proof::Plaintext => self.denials.unprotected_calls.add(1),
+                Proof::Tls(Some(certificate)) => certificate.check_node_of(&self.cluster).map_err(invalid)?,
+                Proof::Tls(None) | Proof::LocalUser(_) => return Err(invalid("only a node may call a peer".to_owned())),
+            }
+            return Ok(None);
+        }
+        let identified = self.identify(headers, proof, state).map_err(invalid)?;
+        if identified.is_none() && self.enforces_roles {
+            return Err(invalid(format!("{method} needs a client certificate or an API key")));
+        }
+        if let Some((caller, _)) = identified.filter(|(caller, _)| !allowed.is_some_and(|allowed| allowed.includes(caller.role))) {
+            return Err((Denial::NotPermitted, format!("{caller} may not call {method}")));
+        }
+        if is_plaintext || identified.is_none() {
+            self.denials.unprotected_calls.add(1);
+        }
+        Ok(identified)
+    }
+
+    fn identify(&self, headers: &HeaderMap, proof: &Proof, state: &AccessState) -> Result<Option<(Caller, Grant)>, String> {
+        let (caller, grant) = match (bearer_key(headers), proof) {
+            (_, Proof::LocalUser(user)) => {
+                let caller = Caller::new(Role::Admin, &format!("uid-{user}"), Credential::LocalSocket);
+                (caller.map_err(|error| error.to_string())?, Grant::Permanent)
+            }
+            (Some(text), _) => {
+                let key = SecretKey::parse(text).ok_or("the API key is malformed or incomplete")?;
+                // An unknown id and a wrong secret get the same error.
+                let known = state.keys.get(&key.id).filter(|known| key.hash() == known.secret);
+                (known.ok_or("the API key is unknown")?.holder, Grant::Key(key.id))
+            }
+            (None, Proof::Tls(Some(certificate))) => match certificate.holder_in(&self.cluster)? {
+                Holder::Client(caller) => (caller, Grant::Certificate(certificate.public_key)),
+                Holder::Node => return Err("a node's certificate has no role: use a client's".to_owned()),
+            },
+            (None, Proof::Tls(None) | Proof::Plaintext) => return Ok(None),
+        };
+        if grant.is_revoked(state) {
+            return Err(format!("the credentials of {caller} are revoked"));
+        }
+        Ok(Some((caller, grant)))
+    }
+}
+
+/// Returns the API key of a call. A token of another system, such as a proxy's, is ignored.
+fn bearer_key(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    Some(token.trim()).filter(|token| scheme.eq_ignore_ascii_case("bearer") && token.starts_with(api_key::PREFIX))
+}
+
+/// The services of a port, behind its access check.
+#[derive(Clone)]
+pub(crate) struct Guarded(pub(crate) Access, pub(crate) Routes);
+
+impl Service<Request<Body>> for Guarded {
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
+        let remote = request.extensions_mut().remove::<Remote>().unwrap_or_default();
+        match self.0.authorize(&mut request, &remote) {
+            Ok(revocable) => self.1.call(request).map_ok(|response| revocable.watch(response)).boxed(),
+            Err(failure) => ready(Ok(failure.status().into_http())).boxed(),
+        }
+    }
+}

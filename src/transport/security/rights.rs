@@ -1,0 +1,64 @@
+//! Rights of one call's caller within a method: which commands it gives, and which records it sees.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use super::denials::{Denial, Denials};
+use crate::domain::{AccountId, Caller, Command, FeatureLevel, Role};
+use crate::transport::errors::Failure;
+
+/// The default is an anonymous caller on a cluster without roles, who may do everything.
+#[derive(Debug, Clone, Default)]
+pub struct Rights(Option<Identified>);
+
+#[derive(Debug, Clone)]
+struct Identified {
+    caller: Caller,
+    from: Option<IpAddr>,
+    /// The cluster's level when the call arrived.
+    level: FeatureLevel,
+    denials: Arc<Denials>,
+}
+
+impl Rights {
+    pub(super) fn new(caller: Caller, from: Option<IpAddr>, level: FeatureLevel, denials: Arc<Denials>) -> Self {
+        Self(Some(Identified { caller, from, level, denials }))
+    }
+
+    /// Returns the rights that [`super::Access`] attached to a request.
+    pub(crate) fn of<T>(request: &tonic::Request<T>) -> Self {
+        request.extensions().get::<Self>().cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn caller(&self) -> Option<Caller> {
+        self.0.as_ref().map(|identified| identified.caller)
+    }
+
+    pub(crate) fn sees_account(&self, account: &AccountId) -> bool {
+        self.0.as_ref().is_none_or(|identified| identified.caller.sees_account(account))
+    }
+
+    pub(crate) fn sees_codes(&self) -> bool {
+        self.0.as_ref().is_none_or(|identified| identified.caller.sees_codes())
+    }
+
+    /// Checks a command against the role, and names its caller in it.
+    ///
+    /// # Errors
+    /// `NOT_PERMITTED`.
+    pub(crate) fn attribute(&self, command: Command) -> Result<Command, Failure> {
+        let Some(Identified { caller, from, level, denials }) = &self.0 else { return Ok(command) };
+        if !caller.may_give(&command) {
+            let what = match (caller.role, &command, caller.accounts()) {
+                (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => format!("order only for accounts that start with {prefix}"),
+                (Role::Portal, Command::PlaceOrder { .. }, None) => format!("order only for accounts that start with {}.", caller.name()),
+                (Role::Gateway, ..) => format!("only record payments of the gateway {}", caller.name()),
+                _ => "not give this command".to_owned(),
+            };
+            return Err(denials.deny(Denial::NotPermitted, *from, format!("{caller} may {what}")));
+        }
+        // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an order, so
+        // its command keeps the caller, and is refused there.
+        Ok(if *level >= FeatureLevel::ONE || caller.role == Role::Portal { command.given_by(*caller) } else { command })
+    }
+}

@@ -1,0 +1,121 @@
+//! Byte stream of one connection, with or without TLS.
+//!
+//! A server's handshake runs inside the first read or write. It therefore never blocks the listener,
+//! and counts against the port's connection limit. A certificate is checked again for as long as the
+//! connection lasts: once it has expired or its CA is removed, reads fail and the other side must
+//! reconnect.
+
+use std::io::{self, ErrorKind, IoSlice};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use futures_util::future::BoxFuture;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use super::certificate::Certificate;
+use super::tls::{NodeCertificates, Tls};
+use crate::limits::TLS_DISTRUST_GRACE;
+
+pub(super) trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
+
+/// The other side's certificate, and how long it stays trusted.
+pub(super) struct Trust {
+    tls: Tls,
+    verified_with: Arc<NodeCertificates>,
+    chain: Vec<CertificateDer<'static>>,
+    /// Unix seconds.
+    until: u64,
+}
+
+impl Trust {
+    pub(super) fn new(tls: &Tls, verified_with: Arc<NodeCertificates>, chain: &[CertificateDer<'static>], own: &Certificate) -> Self {
+        Self { tls: tls.clone(), verified_with, chain: chain.to_vec(), until: own.not_after }
+    }
+
+    fn check(&mut self) -> io::Result<()> {
+        let now = UnixTime::now().as_secs();
+        if !self.tls.is_current(&self.verified_with) {
+            self.verified_with = self.tls.current();
+            if !self.verified_with.trusts(&self.chain) {
+                self.until = self.until.min(now + TLS_DISTRUST_GRACE.as_secs());
+            }
+        }
+        if now > self.until {
+            return Err(io::Error::new(ErrorKind::PermissionDenied, "the certificate has expired, or its CA was removed"));
+        }
+        Ok(())
+    }
+}
+
+pub(super) struct Open {
+    pub(super) io: Box<dyn Io>,
+    pub(super) trust: Option<Trust>,
+}
+
+impl Open {
+    pub(super) fn of(io: impl Io + 'static) -> Self {
+        Self { io: Box::new(io), trust: None }
+    }
+}
+
+enum State {
+    Opening(BoxFuture<'static, io::Result<Open>>),
+    Open(Open),
+    Failed,
+}
+
+pub struct Stream(State);
+
+impl Stream {
+    pub(super) fn open(open: Open) -> Self {
+        Self(State::Open(open))
+    }
+
+    pub(super) fn opening(handshake: impl Future<Output = io::Result<Open>> + Send + 'static) -> Self {
+        Self(State::Opening(Box::pin(handshake)))
+    }
+
+    fn poll_open(&mut self, context: &mut Context<'_>) -> Poll<io::Result<&mut Open>> {
+        if let State::Opening(handshake) = &mut self.0 {
+            let opened = ready!(handshake.as_mut().poll(context));
+            self.0 = State::Failed;
+            self.0 = State::Open(opened?);
+        }
+        Poll::Ready(if let State::Open(open) = &mut self.0 { Ok(open) } else { Err(ErrorKind::NotConnected.into()) })
+    }
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let open = ready!(self.poll_open(context))?;
+        open.trust.as_mut().map_or(Ok(()), Trust::check)?;
+        Pin::new(&mut open.io).poll_read(context, into)
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut ready!(self.poll_open(context))?.io).poll_write(context, bytes)
+    }
+
+    fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut ready!(self.poll_open(context))?.io).poll_write_vectored(context, slices)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // Nothing is written before the handshake ends.
+        if let State::Open(open) = &mut self.0 { Pin::new(&mut open.io).poll_flush(context) } else { Poll::Ready(Ok(())) }
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if let State::Open(open) = &mut self.0 { Pin::new(&mut open.io).poll_shutdown(context) } else { Poll::Ready(Ok(())) }
+    }
+}

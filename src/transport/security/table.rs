@@ -1,0 +1,126 @@
+//! Table of who may call which gRPC method. A method that is not listed is denied to everyone.
+
+use self::Allowed::{Anyone, Nodes, Roles};
+use crate::domain::Role::{self, Auditor, Clerk, Gateway, Operator, Portal, Verifier};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Allowed {
+    /// Needs neither TLS nor credentials.
+    Anyone,
+    /// These roles, and `admin`.
+    Roles(&'static [Role]),
+    /// Only a node's certificate.
+    Nodes,
+}
+
+impl Allowed {
+    #[must_use]
+    pub fn includes(self, role: Role) -> bool {
+        match self {
+            Anyone => true,
+            Roles(roles) => role == Role::Admin || roles.contains(&role),
+            Nodes => false,
+        }
+    }
+}
+
+const ADMIN: Allowed = Roles(&[]);
+const OPERATOR: Allowed = Roles(&[Operator]);
+const AUDITOR: Allowed = Roles(&[Auditor]);
+const BOOKKEEPERS: Allowed = Roles(&[Clerk, Auditor]);
+const OBSERVERS: Allowed = Roles(&[Auditor, Operator]);
+/// Each command of a batch is checked on its own.
+const WRITERS: Allowed = Roles(&[Portal, Gateway, Clerk]);
+
+/// Each service, with its methods.
+pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
+    (
+        "stampede.v1.IssuanceService",
+        &[
+            ("PlaceOrder", Roles(&[Portal])),
+            ("RecordPayment", Roles(&[Gateway, Clerk])),
+            ("CancelOrder", Roles(&[Portal, Clerk])),
+            ("VoidOrder", Roles(&[Portal, Clerk])),
+            ("StampDocument", Roles(&[Portal])),
+            ("GetOrder", Roles(&[Portal, Clerk, Auditor])),
+            ("GetPayment", Roles(&[Portal, Gateway, Clerk, Auditor])),
+            ("VerifySerial", Roles(&[Portal, Verifier, Clerk, Auditor])),
+            ("SubmitBatch", WRITERS),
+            ("SubmitStream", WRITERS),
+        ],
+    ),
+    (
+        "stampede.raft.v1.PeerService",
+        &[
+            ("Identify", Nodes),
+            ("Join", Nodes),
+            ("Admit", Nodes),
+            ("Append", Nodes),
+            ("Vote", Nodes),
+            ("PreVote", Nodes),
+            ("InstallSnapshot", Nodes),
+            ("TransferLeader", Nodes),
+            ("Propose", Nodes),
+            ("ReadIndex", Nodes),
+            ("Digest", Nodes),
+            ("Level", Nodes),
+        ],
+    ),
+    (
+        "stampede.admin.v1.AdminService",
+        &[
+            ("Init", OPERATOR),
+            ("GetStatus", Roles(&[Clerk, Auditor, Operator])),
+            ("TransferLeader", OPERATOR),
+            ("SetDrained", OPERATOR),
+            ("TriggerSnapshot", OPERATOR),
+            ("OpenSeries", OPERATOR),
+            ("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator])),
+            ("SetPolicy", ADMIN),
+            ("GetPolicy", Roles(&[Portal, Clerk, Auditor, Operator])),
+            ("SettleRefund", Roles(&[Clerk])),
+            ("ListRefundsDue", BOOKKEEPERS),
+            ("ListOrders", BOOKKEEPERS),
+            ("ListPayments", BOOKKEEPERS),
+            ("ScanLedger", AUDITOR),
+            ("ExportLog", AUDITOR),
+            ("ExportAudit", AUDITOR),
+            ("WatchLedger", AUDITOR),
+            ("ListDigests", OBSERVERS),
+        ],
+    ),
+    (
+        "stampede.admin.v1.MemberService",
+        &[
+            ("ListMembers", OBSERVERS),
+            ("CreateJoinToken", OPERATOR),
+            ("PromoteMember", OPERATOR),
+            ("RemoveMember", OPERATOR),
+            ("ReplaceMember", OPERATOR),
+            ("SetMemberAddress", OPERATOR),
+            ("GetUpgradeStatus", OBSERVERS),
+            ("FinalizeUpgrade", OPERATOR),
+        ],
+    ),
+    (
+        "stampede.admin.v1.KeyService",
+        &[("CreateKey", ADMIN), ("ListKeys", AUDITOR), ("RevokeKey", ADMIN), ("RevokeCertificate", ADMIN)],
+    ),
+    (
+        "stampede.admin.v1.SupportService",
+        &[("GetLogLevel", OPERATOR), ("SetLogLevel", OPERATOR), ("GetMetrics", OBSERVERS), ("CollectDebugFiles", OPERATOR)],
+    ),
+    ("stampede.admin.v1.BackupService", &[("ReadBackup", OBSERVERS)]),
+    ("stampede.drill.v1.DrillService", &[("SetClock", ADMIN), ("ArmCrashPoint", ADMIN)]),
+    ("grpc.health.v1.Health", &[("Check", Anyone), ("Watch", Anyone)]),
+    ("grpc.reflection.v1.ServerReflection", &[("ServerReflectionInfo", Anyone)]),
+    ("grpc.reflection.v1alpha.ServerReflection", &[("ServerReflectionInfo", Anyone)]),
+];
+
+/// Returns the row of a request path, `/SERVICE/METHOD`.
+#[must_use]
+pub fn row(path: &str) -> Option<(&'static str, Allowed)> {
+    let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+    let (_, methods) = TABLE.iter().find(|(name, _)| *name == service)?;
+    methods.iter().copied().find(|(name, _)| *name == method)
+}
