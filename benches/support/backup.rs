@@ -15,7 +15,8 @@ const BASELINE: Duration = Duration::from_secs(20);
 const STEP: Duration = Duration::from_secs(1);
 
 pub async fn backup_and_restore() -> Result<(), BenchError> {
-    let mut cluster = Cluster::start().await;
+    // The profile of the deployment samples. The backup shares the nodes' disk, which can stall.
+    let mut cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
     let orders = async |cluster: &Cluster| {
         let status = cluster.status(cluster.leader().await).await;
         status.and_then(|status| status.totals).map_or(0, |totals| totals.orders_issued)

@@ -33,11 +33,16 @@ pub struct Cluster {
 
 impl Cluster {
     pub async fn start() -> Self {
+        Self::start_with("").await
+    }
+
+    /// Appends `sections` to each node's configuration.
+    pub async fn start_with(sections: &str) -> Self {
         let folder = TempDir::new().expect("temporary folder");
         fs::write(folder.path().join("serials.key"), "07".repeat(32)).expect("key file");
         let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None] };
         for node in cluster.nodes() {
-            fs::write(cluster.config_file(node), cluster.config(node)).expect("configuration file");
+            fs::write(cluster.config_file(node), cluster.config(node) + sections).expect("configuration file");
         }
         cluster.form().await;
         let leader = cluster.leader().await;

@@ -8,7 +8,7 @@ pub use super::rebuild::RestorePoint;
 use super::{Floors, NewNode, Restored};
 use crate::operations::backup::manifest::Backup;
 use crate::operations::backup::target::Target;
-use crate::operations::backup::{Amount, Observer, archive, verify};
+use crate::operations::backup::{Amount, Observer, archive, catalog, verify};
 use crate::operations::exit::{Code, Failure};
 
 pub struct Source<'a> {
@@ -33,13 +33,33 @@ pub async fn restore(
     if hex::encode(node.key_check) != manifest.key_check {
         return Err(node.other_key(&format!("backup {id}")));
     }
+    let unread = last_unread_index(source).await?;
+    if let Some(last) = unread {
+        let message = format!("{} has records up to log index {last}, which this restore does not read", source.target);
+        if !floors.is_empty() {
+            let next =
+                "use the newest backup with its archive, and choose the restore point with --through; or leave out --floor";
+            return Err(Failure::new(Code::RefusedForSafety, format!("{message} and which may contradict a floor"), next));
+        }
+        observer.note(&format!("warning: {message}; their payments are lost, and are not counted below"));
+    }
     let mut rebuild = Rebuild::start(node, source.point)?;
     replay_backup(source, &mut rebuild, observer).await?;
     if source.with_archive {
         replay_archive(source, &mut rebuild, observer).await?;
     }
     check_point(source.point, &rebuild)?;
+    rebuild.later.last_index = rebuild.later.last_index.max(unread.unwrap_or_default());
     rebuild.finish(&manifest.cluster_id, floors).await
+}
+
+/// Returns the target's highest log index, if it lies beyond the chosen backup and archive.
+async fn last_unread_index(source: &Source<'_>) -> Result<Option<u64>, Failure> {
+    let archived = archive::segments(source.target).await?.iter().map(|segment| segment.last_index).max();
+    let backups = catalog::entries(source.target, &catalog::owner(source.target).await?).await?;
+    let backed_up = backups.into_iter().filter_map(|(_, backup)| Some(backup.ok()?.manifest.state.log_index)).max();
+    let read = Some(source.backup.manifest.state.log_index).max(archived.filter(|_| source.with_archive));
+    Ok(archived.max(backed_up).filter(|last| Some(*last) > read))
 }
 
 async fn replay_backup(source: &Source<'_>, rebuild: &mut Rebuild<'_>, observer: &dyn Observer) -> Result<(), Failure> {

@@ -43,8 +43,9 @@ fn name_restore(failure: Failure, totals: &Totals) -> Failure {
     if !totals.is_restored() {
         return failure;
     }
+    // The entry before the restore's own is new too if it raised the feature level.
     let at = totals.restored_at_index;
-    let message = format!("{}: the cluster was restored, and the old history from log index {at} on is lost", failure.message);
+    let message = format!("{}: the cluster was restored, so resume before log index {}", failure.message, at - 1);
     Failure::new(failure.reason, message).with("restored_at_index", at)
 }
 

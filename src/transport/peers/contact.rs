@@ -140,10 +140,9 @@ pub async fn check_disk(
     let NodeIdentity { node_id, .. } = identity.data().identity();
     let Some(me) = known.members().iter().find(|member| member.node_id == node_id) else { return Ok(()) };
     let expected = identity.addresses().moved_to(node_id).unwrap_or_else(|| me.peer_address.clone());
-    let mut addresses = BTreeSet::from([at]);
+    // They differ after a change of address, which may have been made for a copy.
+    let addresses = BTreeSet::from([at, &me.peer_address]);
     if expected == at {
-        // They differ after an offline change, which may have been made on a copy.
-        addresses.insert(&me.peer_address);
         if let Some(applied) = &known.membership {
             identity.confirm_address(applied);
         }

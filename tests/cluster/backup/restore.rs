@@ -109,7 +109,8 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let first_paid = chrono::DateTime::from_timestamp_millis(payments[0]["ledger_time_ms"].as_i64().unwrap()).unwrap();
     let in_jakarta = format!("{:?}", first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap()));
     let (earlier, restore) = (NewCluster::of(1), ["backup", "restore", folder.arg()]);
-    let refusals: [(&[&str], _, &[&str]); 5] = [
+    let refusals: [(&[&str], _, &[&str]); 6] = [
+        (&["--no-archive", "--floor", "CPN=2"], 5, &["does not read", "may contradict a floor"]),
         (&["--until", &in_jakarta, "--floor", "CPN=5"], 5, &["too low", "below 6"]),
         (&["--floor", "CPN=1000001"], 5, &["beyond its end"]),
         (&["--floor", "ZZZ=1"], 5, &["ZZZ", "series open --floor"]),
@@ -123,6 +124,10 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let restored = earlier.json(&[&restore[..], &["--until", &in_jakarta, "--floor", "CPN=6"]].concat());
     assert_eq!((&restored["kept_through"], &restored["discarded_payments"]), (&payments[0]["log_index"], &json!(2)));
     assert_eq!(restored["gaps"], json!([{"series": "CPN", "first_number": 2, "end_number": 6, "sealed": false}]));
+
+    let alone = NewCluster::of(1).json(&[&restore[..], &["--no-archive"]].concat());
+    let counted = alone["kept_through"].as_u64().unwrap() + alone["discarded_entries"].as_u64().unwrap();
+    assert_eq!(json!(counted), payments[2]["log_index"], "the unread records count as lost");
 
     flip_a_bit(&folder.path(&format!("audit/{}", folder.names("audit").last().unwrap())));
     let damaged = NewCluster::of(1);

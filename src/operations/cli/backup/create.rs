@@ -73,8 +73,14 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
 }
 
 async fn next(responses: &mut Streaming<ReadBackupResponse>) -> Result<Response, Failure> {
-    let response = responses.message().await.map_err(|status| interrupted(status.message()))?;
+    let response = responses.message().await.map_err(|status| interrupted(&describe_status(&status)))?;
     response.and_then(|response| response.response).ok_or_else(|| interrupted("the node ended the call"))
+}
+
+/// Adds the root cause of a broken connection, which the status message leaves out.
+fn describe_status(status: &tonic::Status) -> String {
+    let root = std::iter::successors(std::error::Error::source(status), |cause| cause.source()).last();
+    root.map_or_else(|| status.message().to_owned(), |root| format!("{}: {root}", status.message()))
 }
 
 fn interrupted(cause: &str) -> Failure {
