@@ -160,7 +160,11 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
 
 /// Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
 fn rehearse(disaster: &str) -> RestoreFacts {
-    let (_folder, run) = drill("20s", &format!("[disaster]\nat = \"1s\"\nlag = \"2s\"\n{disaster}"));
+    // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
+    let base = BASE.replace("[traffic]\n", "[traffic]\nthink_time_max = \"4s\"\npayment_window = \"9s\"\n");
+    let phases = "[phases]\nwarm_up = \"3s\"\nfaults = \"16s\"\nsettle = \"2s\"";
+    let scenario = format!("{base}\n{phases}\n[disaster]\nat = \"1s\"\nlag = \"2s\"\n{disaster}");
+    let (_folder, run) = run_safely(Some(&scenario), &["run", "short.toml", "--seed", "1"]);
     RestoreFacts::read(&RunFolder::open(&run).unwrap()).unwrap().expect("the cluster was restored")
 }
 

@@ -1,7 +1,7 @@
 //! V10: an order makes only valid state transitions, and a session never reads backwards.
 
 use crate::checks::case::IN_A_SCAN;
-use crate::checks::evidence::{Listed, Op, Page};
+use crate::checks::evidence::{Listed, Loss, Op, Page};
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::{
     OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason, RefundSeen, Request,
@@ -57,7 +57,8 @@ fn may_become(from: OrderState, to: OrderState) -> bool {
 }
 
 fn observations(case: &Case) -> Vec<Observed> {
-    let mut observations = Observations::default();
+    let kept_through = case.evidence.loss.as_ref().map(Loss::kept_through);
+    let mut observations = Observations { seen: Vec::new(), kept_through };
     case.lot.ops.iter().for_each(|op| observations.see_call(op));
     for Listed { op, index, shown } in &case.lot.listed {
         match shown {
@@ -70,15 +71,25 @@ fn observations(case: &Case) -> Vec<Observed> {
         let index = Some(scan.header.applied_index);
         records.orders.values().for_each(|seen| observations.see_after(seen.order, index, seen.state, IN_A_SCAN));
     }
-    observations.0
+    observations.seen
 }
 
 #[derive(Default)]
-struct Observations(Vec<Observed>);
+struct Observations {
+    seen: Vec<Observed>,
+    /// The last log index before a restore, if there was one.
+    kept_through: Option<u64>,
+}
 
 impl Observations {
     fn see(&mut self, order: OrderId, place: Place, state: OrderState, op: u64) {
-        self.0.push(Observed { order, place, state, op });
+        self.seen.push(Observed { order, place, state, op });
+    }
+
+    /// After a restore, an order that awaits payment may lack stock too, so that outcome no longer
+    /// implies that it has expired.
+    fn is_ambiguous(&self, outcome: Option<PaymentOutcome>, place: Place) -> bool {
+        outcome == Some(PaymentOutcome::NoStock) && self.kept_through.is_some_and(|index| place.log_index > index)
     }
 
     /// Skips a read without an index, which V11 reports.
@@ -92,7 +103,9 @@ impl Observations {
         let (request, id) = (&op.invoke.request, op.id());
         for answer in &op.answers {
             match &answer.outcome {
-                Outcome::Written(Written { receipt, answer }) => {
+                Outcome::Written(Written { receipt, answer })
+                    if !self.is_ambiguous(answer.payment_outcome(), receipt.place) =>
+                {
                     if let Some((order, state)) = state_after_write(request, answer) {
                         self.see(order, receipt.place, state, id);
                     }
@@ -117,7 +130,8 @@ impl Observations {
     }
 
     fn see_payment(&mut self, seen: &PaymentSeen, op: u64) {
-        if let Some(state) = state_after_payment(seen.outcome) {
+        if let Some(state) = state_after_payment(seen.outcome).filter(|_| !self.is_ambiguous(Some(seen.outcome), seen.recorded))
+        {
             self.see(seen.order, seen.recorded, state, op);
         }
         seen.refund.iter().for_each(|refund| self.see_refund(refund, op));
