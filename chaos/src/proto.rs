@@ -15,14 +15,13 @@ pub mod stampede {
             tonic::include_proto!("stampede.drill.v1");
         }
     }
-    pub mod storage {
-        pub mod v1 {
-            tonic::include_proto!("stampede.storage.v1");
-        }
-    }
+}
+
+/// The published format of audit records. No other protocol file refers to it.
+pub mod storage {
+    tonic::include_proto!("stampede.storage.v1");
 }
 
 pub use stampede::admin::v1 as admin;
 pub use stampede::drill::v1 as drill;
-pub use stampede::storage::v1 as storage;
 pub use stampede::v1;
