@@ -210,6 +210,9 @@ pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Timeout of Midtrans' GET Status call: the part of the response time that the commit does not
 /// need.
 pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_millis(800);
+/// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
+/// silently drop a connection that is idle for minutes.
+pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
 /// ones are shed and retried by the gateway.
 pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;

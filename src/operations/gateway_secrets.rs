@@ -1,10 +1,10 @@
-//! Loader for the secret files of payment gateways.
+//! Loader for the files of payment gateways: their secrets, and the CAs of Midtrans' status API.
 
 use std::path::Path;
 
 use super::config::{Gateways, input};
 use crate::limits::GATEWAY_SECRETS_MAX;
-use crate::transport::gateways::{Secret, Secrets};
+use crate::transport::gateways::{Secret, Secrets, StatusClient};
 
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.
@@ -14,6 +14,24 @@ pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
         midtrans: of("gateways.midtrans_keys_file", &gateways.midtrans_keys_file)?,
         xendit: of("gateways.xendit_tokens_file", &gateways.xendit_tokens_file)?,
     })
+}
+
+/// Builds the client of Midtrans' status check, if one is configured. It sends nothing yet.
+///
+/// # Errors
+/// There is no usable CA.
+pub fn midtrans_status(gateways: &Gateways) -> Result<Option<StatusClient>, String> {
+    let Gateways { midtrans_status_url: url, midtrans_status_address: address, .. } = gateways;
+    if url.is_empty() {
+        return Ok((!address.is_empty()).then(|| StatusClient::through_proxy(address)));
+    }
+    let Some(path) = &gateways.midtrans_ca_file else {
+        let no_cas = |why| format!("gateways.midtrans_status_url: cannot use the system's CA certificates: {why}");
+        return StatusClient::over_https(url, None).map(Some).map_err(no_cas);
+    };
+    let unusable = |why: &dyn std::fmt::Display| format!("gateways.midtrans_ca_file: cannot use {}: {why}", path.display());
+    let pem = std::fs::read(path).map_err(|error| unusable(&error))?;
+    StatusClient::over_https(url, Some(&pem)).map(Some).map_err(|why| unusable(&why))
 }
 
 fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
@@ -32,7 +50,13 @@ mod tests {
     use super::*;
 
     fn none() -> Gateways {
-        Gateways { midtrans_keys_file: None, midtrans_status_address: String::new(), xendit_tokens_file: None }
+        Gateways {
+            midtrans_keys_file: None,
+            midtrans_status_url: String::new(),
+            midtrans_ca_file: None,
+            midtrans_status_address: String::new(),
+            xendit_tokens_file: None,
+        }
     }
 
     fn read_text(text: &str) -> Result<Secrets, String> {

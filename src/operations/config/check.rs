@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use super::{Config, ConfigError};
+use super::{Config, ConfigError, Gateways};
 use crate::limits::MEMBERS_MAX;
 
 /// An election must not start because one heartbeat was late.
@@ -15,6 +15,7 @@ pub(super) fn check(config: &Config) -> Result<Vec<String>, ConfigError> {
     check_raft_times(config, &mut problems);
     check_members(config, &mut problems);
     check_gateways(config, &mut problems);
+    check_midtrans_url(&config.gateways, &mut problems);
     let warnings = check_listeners(config, &mut problems);
     if problems.is_empty() { Ok(warnings) } else { Err(ConfigError { problems }) }
 }
@@ -67,6 +68,19 @@ fn check_members(config: &Config, problems: &mut Vec<String>) {
     }
 }
 
+fn check_midtrans_url(gateways: &Gateways, problems: &mut Vec<String>) {
+    let has_url = !gateways.midtrans_status_url.is_empty();
+    if has_url && gateways.midtrans_keys_file.is_none() {
+        problems.push("gateways.midtrans_status_url requires gateways.midtrans_keys_file, which is not set".to_owned());
+    }
+    if has_url && !gateways.midtrans_status_address.is_empty() {
+        problems.push("gateways.midtrans_status_url and gateways.midtrans_status_address are both set: remove one".to_owned());
+    }
+    if !has_url && gateways.midtrans_ca_file.is_some() {
+        problems.push("gateways.midtrans_ca_file requires gateways.midtrans_status_url, which is not set".to_owned());
+    }
+}
+
 fn check_gateways(config: &Config, problems: &mut Vec<String>) {
     let address = &config.gateways.midtrans_status_address;
     if address.is_empty() {
@@ -80,7 +94,7 @@ fn check_gateways(config: &Config, problems: &mut Vec<String>) {
     if !is_here && !config.security.insecure {
         problems.push(format!(
             "gateways.midtrans_status_address is {address}, which is not a loopback address, so the server key would be sent \
-             unencrypted: use a proxy on 127.0.0.1, or set security.insecure = true and keep the network private"
+             unencrypted: use gateways.midtrans_status_url or a proxy on 127.0.0.1, or set security.insecure = true and keep the network private"
         ));
     }
 }

@@ -205,9 +205,18 @@ sections! {
         /// If wrong: genuine notifications are rejected as forged, and buyers who have paid get no
         /// stamps until the notifications are redelivered.
         midtrans_keys_file: Option<PathBuf> = Kind::OptionalPath;
-        /// Address for the Midtrans GET Status request that confirms a payment before it is
-        /// recorded. The request is plain HTTP, so use a proxy on this machine that connects to
-        /// api.midtrans.com over TLS. If empty, notifications are trusted without confirmation.
+        /// Midtrans' API, which confirms each payment before it is recorded:
+        /// `https://api.midtrans.com` or `https://api.sandbox.midtrans.com`. If neither this nor
+        /// `midtrans_status_address` is set, notifications are trusted without confirmation.
+        /// If wrong: notifications of paid charges are not recorded, and that host gets the server
+        /// key.
+        midtrans_status_url: String = Kind::OptionalHttpsUrl;
+        /// PEM file with the only CAs to trust for `midtrans_status_url`, read at startup. If
+        /// empty, the system's CAs are trusted. The container image has none. If wrong:
+        /// notifications of paid charges get a 503 response.
+        midtrans_ca_file: Option<PathBuf> = Kind::OptionalPath;
+        /// Alternative to `midtrans_status_url`: a proxy on this machine that takes plain HTTP and
+        /// connects to Midtrans over TLS.
         /// If wrong: notifications of paid charges get a 503 response while that address does not
         /// respond.
         midtrans_status_address: String = Kind::OptionalAddress;

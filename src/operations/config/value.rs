@@ -43,6 +43,8 @@ pub(super) enum Kind {
     OptionalPath,
     /// `host:port`; empty stands for none.
     OptionalAddress,
+    /// `https://host`, with an optional port and path; empty stands for none.
+    OptionalHttpsUrl,
     /// A folder or `s3://bucket/prefix`; empty stands for none.
     BackupTarget,
     Choice {
@@ -146,6 +148,8 @@ impl Kind {
             Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
             Self::OptionalAddress => Value::Text(input::host_port(text)?),
+            Self::OptionalHttpsUrl if text.is_empty() => Value::Text(String::new()),
+            Self::OptionalHttpsUrl => Value::Text(https_url(text)?),
             Self::BackupTarget if text.is_empty() => Value::Text(String::new()),
             Self::BackupTarget => Value::Text(text.parse::<Location>()?.to_string()),
             Self::Members => {
@@ -181,7 +185,7 @@ impl Kind {
             Self::Flag { default } => Some(Value::Flag(*default)),
             Self::Listen { default } => Some(Value::Listen(*default)),
             Self::OptionalPath => Some(Value::OptionalPath(None)),
-            Self::OptionalAddress | Self::BackupTarget => Some(Value::Text(String::new())),
+            Self::OptionalAddress | Self::OptionalHttpsUrl | Self::BackupTarget => Some(Value::Text(String::new())),
             Self::Members => Some(Value::Members(Vec::new())),
             Self::Path => None,
         }
@@ -201,6 +205,7 @@ impl Kind {
             Self::Path => "a path".to_owned(),
             Self::OptionalPath => "a path, or nothing".to_owned(),
             Self::OptionalAddress => "host:port, or nothing".to_owned(),
+            Self::OptionalHttpsUrl => "an https:// URL, or nothing".to_owned(),
             Self::BackupTarget => "a folder, s3://bucket/prefix, or nothing".to_owned(),
             Self::Choice { among, .. } => format!("one of {}", among.join(", ")),
             Self::Members => "a list of { id, client, peer, admin, dial }".to_owned(),
@@ -239,6 +244,17 @@ fn print_member(member: &MemberAddresses) -> String {
 
 fn checked_path(text: &str) -> Result<&str, String> {
     if text.is_empty() { Err("expected a path, found an empty string".to_owned()) } else { Ok(text) }
+}
+
+/// The error does not repeat the text, which may contain a password.
+fn https_url(text: &str) -> Result<String, String> {
+    let has_extras = |url: &reqwest::Url| {
+        !url.username().is_empty() || url.password().is_some() || url.query().is_some() || url.fragment().is_some()
+    };
+    match reqwest::Url::parse(text) {
+        Ok(url) if url.scheme() == "https" && !has_extras(&url) => Ok(url.as_str().trim_end_matches('/').to_owned()),
+        _ => Err("expected a URL that starts with https:// and has no user, password, query or fragment".to_owned()),
+    }
 }
 
 fn read_members(value: &toml::Value) -> Result<Value, String> {

@@ -81,7 +81,11 @@ pub async fn run(
     clients: &Handle,
 ) -> Result<(), Failure> {
     let config = &loaded.config;
-    let secrets = Secrets { gateways: reload::watch_gateway_secrets(config)?, serial_key: read_key(config)? };
+    let secrets = Secrets {
+        gateways: reload::watch_gateway_secrets(config)?,
+        serial_key: read_key(config)?,
+        midtrans_status: midtrans_status(config)?,
+    };
     tracing::info!(event = "node_starting", node = config.node.id, version = env!("CARGO_PKG_VERSION"), "starting");
     let features = super::build::features().join(",");
     for warning in &loaded.warnings {
@@ -147,6 +151,7 @@ pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
 struct Secrets {
     serial_key: KeyFile,
     gateways: gateways::SharedSecrets,
+    midtrans_status: Option<gateways::StatusClient>,
 }
 
 /// # Errors
@@ -154,6 +159,14 @@ struct Secrets {
 pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failure> {
     gateway_secrets::read(&config.gateways).map_err(|problem| {
         Failure::new(Code::Configuration, problem, "write one secret per line, as shown in the gateway's dashboard")
+    })
+}
+
+/// # Errors
+/// There is no usable CA for Midtrans' status API.
+pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>, Failure> {
+    gateway_secrets::midtrans_status(&config.gateways).map_err(|problem| {
+        Failure::new(Code::Configuration, problem, "set gateways.midtrans_ca_file to a PEM file of CA certificates")
     })
 }
 

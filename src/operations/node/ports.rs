@@ -88,7 +88,7 @@ impl Ports {
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
         if !secrets.gateways.load().is_empty() {
             let listener = bind("webhook", listen.webhook).await?;
-            let status = Some(config.gateways.midtrans_status_address.clone()).filter(|address| !address.is_empty());
+            let status = secrets.midtrans_status;
             let served =
                 serve_with_shared_secrets(listener, edge.clone(), secrets.gateways, status, notices, close_outer.subscribe());
             let served = async {

@@ -109,8 +109,10 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     if !config.backup.target.is_empty() {
         add_path(places, Path::new(&config.backup.target), "backup.target");
     }
+    places.entry(config.gateways.midtrans_status_url.clone()).or_insert_with(|| "<gateways.midtrans_status_url>".to_owned());
     let gateways = [
         ("gateways.midtrans_keys_file", &config.gateways.midtrans_keys_file),
+        ("gateways.midtrans_ca_file", &config.gateways.midtrans_ca_file),
         ("gateways.xendit_tokens_file", &config.gateways.xendit_tokens_file),
     ];
     for (key, file) in gateways {

@@ -79,7 +79,8 @@ pub async fn serve_webhooks<N: LedgerNode>(
     stop: watch::Receiver<bool>,
 ) {
     let secrets = SharedSecrets::new(Arc::new(gateways.secrets).into());
-    serve_with_shared_secrets(listener, handler, secrets, gateways.midtrans_status, metrics, stop).await;
+    let midtrans_status = gateways.midtrans_status.as_deref().map(StatusClient::through_proxy);
+    serve_with_shared_secrets(listener, handler, secrets, midtrans_status, metrics, stop).await;
 }
 
 /// Like [`serve_webhooks`], but authenticates each notification with the secrets of that moment.
@@ -87,13 +88,12 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     listener: TcpListener,
     handler: Handler<N>,
     secrets: SharedSecrets,
-    midtrans_status: Option<String>,
+    midtrans_status: Option<StatusClient>,
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
     let foreign = ForeignIds::of(handler.key());
     let counted = Arc::clone(&metrics);
-    let midtrans_status = midtrans_status.map(StatusClient::new);
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))

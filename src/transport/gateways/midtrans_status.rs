@@ -4,38 +4,53 @@
 //! notification's signature covers neither its status nor when it was sent, whereas this response
 //! is authoritative and current.
 //!
-//! A node has no TLS yet, so it sends plain HTTP to a local proxy that speaks TLS to
-//! `api.midtrans.com`.
+//! Each request carries the server key. So the client follows no redirect and ignores the proxy
+//! variables of the environment.
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
-use bytes::Bytes;
-use http_body_util::{BodyExt, Empty, Limited};
-use hyper::header::{ACCEPT, AUTHORIZATION, HOST, HeaderValue};
-use hyper::{Request, StatusCode};
-use hyper_util::rt::TokioIo;
+use std::error::Error;
+
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tokio::net::TcpStream;
+use reqwest::header::ACCEPT;
+use reqwest::{Certificate, Client, ClientBuilder, StatusCode, redirect};
 use tokio::time::{Instant, timeout_at};
 
 use super::midtrans::{Charge, ChargeStatus};
 use super::{Secret, midtrans};
-use crate::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
+use crate::limits::{MIDTRANS_IDLE_TIMEOUT, MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 
 /// Every character except those that are unreserved in a URL path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-type AnyError = Box<dyn std::error::Error + Send + Sync>;
-
 /// Client of one GET Status endpoint.
-pub(super) struct StatusClient {
-    /// `host:port`.
-    address: String,
+pub struct StatusClient {
+    client: Client,
+    /// URL without a final slash.
+    base: String,
 }
 
 impl StatusClient {
-    pub(super) fn new(address: String) -> Self {
-        Self { address }
+    /// Calls a proxy at `host:port` over plain HTTP.
+    #[must_use]
+    pub fn through_proxy(address: &str) -> Self {
+        let client = builder().tls_certs_only([]).build().expect("a client without CAs loads nothing");
+        Self { client, base: format!("http://{address}") }
+    }
+
+    /// Calls `url` over HTTPS. Trusts only the CAs in `ca_pem` if given, and otherwise the
+    /// system's.
+    ///
+    /// # Errors
+    /// There is no CA, or one is invalid.
+    pub fn over_https(url: &str, ca_pem: Option<&[u8]>) -> Result<Self, String> {
+        let mut builder = builder().https_only(true);
+        if let Some(pem) = ca_pem {
+            let cas = Certificate::from_pem_bundle(pem).map_err(describe)?;
+            if cas.is_empty() {
+                return Err("it contains no PEM certificate".to_owned());
+            }
+            builder = builder.tls_certs_only(cas);
+        }
+        Ok(Self { client: builder.build().map_err(describe)?, base: url.trim_end_matches('/').to_owned() })
     }
 
     /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
@@ -50,7 +65,7 @@ impl StatusClient {
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
         let deadline = deadline.min(Instant::now() + MIDTRANS_STATUS_TIMEOUT);
-        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.address);
+        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.base);
         let mut told = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(charge, server_key)).await {
@@ -71,19 +86,31 @@ impl StatusClient {
         told
     }
 
-    async fn get(&self, charge: &Charge, server_key: &Secret) -> Result<(StatusCode, Bytes), AnyError> {
-        let stream = TcpStream::connect(&self.address).await?;
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        tokio::spawn(connection);
-        let credentials = BASE64_STANDARD.encode(format!("{}:", server_key.as_str()));
-        let mut credentials = HeaderValue::from_str(&format!("Basic {credentials}"))?;
-        credentials.set_sensitive(true);
-        let request = Request::get(format!("/v2/{}/status", utf8_percent_encode(&charge.order_id, ESCAPED)))
-            .header(HOST, &self.address)
-            .header(ACCEPT, "application/json")
-            .header(AUTHORIZATION, credentials)
-            .body(Empty::<Bytes>::new())?;
-        let (head, body) = sender.send_request(request).await?.into_parts();
-        Ok((head.status, Limited::new(body, WEBHOOK_BODY_BYTES_MAX).collect().await?.to_bytes()))
+    async fn get(&self, charge: &Charge, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {
+        let url = format!("{}/v2/{}/status", self.base, utf8_percent_encode(&charge.order_id, ESCAPED));
+        let request = self.client.get(url).header(ACCEPT, "application/json").basic_auth(server_key.as_str(), Some(""));
+        let mut response = request.send().await.map_err(describe)?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(describe)? {
+            if body.len() + chunk.len() > WEBHOOK_BODY_BYTES_MAX {
+                return Err(format!("the response exceeds {WEBHOOK_BODY_BYTES_MAX} bytes"));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        Ok((response.status(), body))
     }
+}
+
+fn builder() -> ClientBuilder {
+    // This fails only if a provider is already installed.
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which Midtrans does not require")]
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    Client::builder().no_proxy().redirect(redirect::Policy::none()).pool_idle_timeout(MIDTRANS_IDLE_TIMEOUT)
+}
+
+/// Joins an error's causes. The URL is left out, because a foreign order id may be personal data.
+fn describe(error: reqwest::Error) -> String {
+    let error = error.without_url();
+    let causes = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -29,6 +29,7 @@ use crate::domain::{Command, OrderId, PaymentName};
 use crate::transport::errors::Failure;
 
 pub use fields::ForeignIds;
+pub use midtrans_status::StatusClient;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_gateways::*;

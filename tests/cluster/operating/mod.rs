@@ -2,6 +2,7 @@
 
 mod addresses;
 mod distance;
+mod midtrans_https;
 mod moving;
 mod process;
 mod serial_key;
