@@ -108,6 +108,7 @@ fn is_confirmation(command: &Command) -> bool {
         | Command::SetPolicy(_)
         | Command::RecordRestore { .. }
         | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. }
         | Command::ExpireOrders { .. } => true,
         Command::PlaceOrder { .. }
         | Command::CancelOrder { .. }

@@ -3,7 +3,7 @@
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::policy::PolicyTerms;
-use super::series::SeriesTerms;
+use super::series::{KeyCheck, SeriesTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Command {
@@ -55,6 +55,11 @@ pub enum Command {
         series: SeriesCode,
         floor: u64,
     },
+    /// Replaces the serial key of new series.
+    RotateSerialKey {
+        from: KeyCheck,
+        to: KeyCheck,
+    },
 }
 
 impl Command {
@@ -64,7 +69,7 @@ impl Command {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
-            Self::RecordRestore { .. } | Self::SkipSerials { .. } => FeatureLevel::ONE,
+            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::RotateSerialKey { .. } => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -77,6 +77,7 @@ pub enum Outcome {
     },
     RestoreRecorded,
     SerialsSkipped(SerialGap),
+    SerialKeyRotated,
     Refused(Refusal),
 }
 
@@ -98,7 +99,9 @@ pub enum Refusal {
     RefundReused { field: &'static str },
     #[error("the policy version exists with a different {field}")]
     PolicyVersionReused { field: &'static str },
-    #[error("the existing series were opened with a different serial key")]
+    #[error("the ledger has used this serial key before")]
+    SerialKeyReused,
+    #[error("the ledger's current serial key is a different one")]
     OtherSerialKey,
     #[error(
         "the cluster was restored, and the lost history may have issued this series: give a floor above every number that it \
@@ -144,6 +147,7 @@ impl Refusal {
             Self::PaymentIdReused { .. } => "PAYMENT_ID_REUSED",
             Self::RefundReused { .. } => "REFUND_REUSED",
             Self::PolicyVersionReused { .. } => "POLICY_VERSION_REUSED",
+            Self::SerialKeyReused => "SERIAL_KEY_REUSED",
             Self::OtherSerialKey => "OTHER_SERIAL_KEY",
             Self::FloorRequired => "FLOOR_REQUIRED",
             Self::SeriesUnknown => "SERIES_UNKNOWN",
@@ -172,6 +176,7 @@ impl Refusal {
             Self::PaymentIdReused { field },
             Self::RefundReused { field },
             Self::PolicyVersionReused { field },
+            Self::SerialKeyReused,
             Self::OtherSerialKey,
             Self::FloorRequired,
             Self::SeriesUnknown,
@@ -214,6 +219,7 @@ impl Refusal {
             | Self::PaymentIdReused { .. }
             | Self::RefundReused { .. }
             | Self::PolicyVersionReused { .. }
+            | Self::SerialKeyReused
             | Self::OtherSerialKey
             | Self::FloorRequired
             | Self::OrderIssued

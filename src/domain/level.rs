@@ -12,7 +12,7 @@ pub struct FeatureLevel(pub u32);
 impl FeatureLevel {
     /// The first release, which knows no levels. Every log starts here.
     pub const BASE: Self = Self(0);
-    /// Holds the level itself in the log and the ledger, and has the commands of a restore.
+    /// Holds the level itself in the log and the ledger, and has restores and serial key rotation.
     pub const ONE: Self = Self(1);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::ONE;

@@ -55,6 +55,7 @@ pub mod policy;
 pub mod refund;
 pub mod restore;
 pub mod serial_code;
+pub mod serial_keys;
 pub mod series;
 pub mod stamping;
 pub mod totals;

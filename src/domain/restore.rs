@@ -10,7 +10,7 @@ use super::command::Command;
 use super::decision::Outcome;
 use super::names::{SeriesCode, StampNumber};
 use super::payment::PaymentOutcome;
-use super::series::{SerialGap, Series, SeriesTerms};
+use super::series::{KeyCheck, SerialGap, Series, SeriesTerms};
 use super::totals::Totals;
 
 /// What the surviving records after the restore point show of the lost history.
@@ -21,6 +21,8 @@ pub struct Discarded {
     opened: BTreeMap<SeriesCode, SeriesTerms>,
     /// The number after the highest that they issued or skipped.
     next_numbers: BTreeMap<SeriesCode, u64>,
+    /// The serial keys that they used, oldest first. A key may repeat.
+    keys: Vec<KeyCheck>,
 }
 
 impl Discarded {
@@ -30,16 +32,31 @@ impl Discarded {
         let (series, next) = match (command, outcome) {
             (Command::OpenSeries(terms), Outcome::SeriesOpened) => {
                 self.opened.insert(terms.code(), terms.clone());
+                self.keys.push(terms.key_check());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
             }
             (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => (*series, gap.end),
             (_, Outcome::PaymentRecorded(PaymentOutcome::Applied(range))) => {
                 (range.series, range.first.get() + u64::from(range.quantity.get()))
             }
+            (Command::RotateSerialKey { to, .. }, Outcome::SerialKeyRotated) => return self.keys.push(*to),
             _ => return,
         };
         let highest = self.next_numbers.entry(series).or_default();
         *highest = next.max(*highest);
+    }
+
+    /// Returns the serial keys of the restored ledger: those that are `kept`, and then the later
+    /// ones. A restore undoes no rotation, because the replaced key may have leaked.
+    #[must_use]
+    pub fn keys_after(&self, kept: &[KeyCheck]) -> Vec<KeyCheck> {
+        let mut keys = kept.to_vec();
+        for key in &self.keys {
+            if !keys.contains(key) {
+                keys.push(*key);
+            }
+        }
+        keys
     }
 }
 
@@ -99,6 +116,25 @@ pub fn gaps(kept: &[Series], discarded: &Discarded, floors: &BTreeMap<SeriesCode
         Some(unknown) => Err(FloorError::SeriesUnknown(*unknown)),
         None => Ok(gaps.into_values().collect()),
     }
+}
+
+/// Returns the commands that make `gaps`, and that repeat the discarded rotations. Each discarded
+/// series is opened while its key is the current one.
+#[must_use]
+pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap]) -> Vec<Command> {
+    let keys = discarded.keys_after(kept_keys);
+    // The current key of the kept ledger, or the key of the first series if it has none.
+    let keys = &keys[kept_keys.len().saturating_sub(1)..];
+    let rotations = keys.windows(2).map(|pair| Command::RotateSerialKey { from: pair[0], to: pair[1] });
+    let mut commands: Vec<_> = rotations.chain(gaps.iter().map(|gap| gap.command.clone())).collect();
+    let position = |key| keys.iter().position(|known| *known == key).unwrap_or_default();
+    // The sort is stable, so a rotation stays ahead of the series of its key.
+    commands.sort_by_key(|command| match command {
+        Command::RotateSerialKey { to, .. } => position(*to),
+        Command::OpenSeries(terms) => position(terms.key_check()),
+        _ => 0,
+    });
+    commands
 }
 
 /// Returns whether a genuine code that no order holds may come from a lost history. `series` is the

@@ -7,6 +7,7 @@ use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
 use super::payment::{Payment, PaymentOutcome};
 use super::refund::Refund;
+use super::serial_keys::KeyRotation;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Totals {
@@ -41,6 +42,8 @@ pub struct Totals {
     pub ledger_time: LedgerTime,
     /// The log index at which the latest restore left the old history, or 0 if there was none.
     pub restored_at_index: u64,
+    /// Oldest first. Every node holds each key, so [`crate::limits::SERIAL_KEYS_MAX`] bounds them.
+    pub key_rotations: Vec<KeyRotation>,
 }
 
 /// Recorded payments by what became of them. All but the applied ones fell due, whether they are

@@ -138,3 +138,7 @@ pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 pub const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.
 pub const DEBUG_DIGESTS_MAX: usize = 200;
+
+/// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
+/// checked against each.
+pub const SERIAL_KEYS_MAX: usize = 64;

@@ -226,3 +226,6 @@ pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 pub const WEBHOOK_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;
+
+/// How long a member has to say which serial keys it holds. It includes opening a connection.
+pub const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

@@ -17,6 +17,8 @@ pub struct Lifecycle {
     is_stopping: AtomicBool,
     /// Series that were opened with a different serial key from the one this process has.
     series_of_other_keys: Mutex<Vec<String>>,
+    /// Check values of the ledger's keys that this process lacks. A new key has no series yet.
+    missing_serial_keys: Mutex<String>,
 }
 
 impl Lifecycle {
@@ -36,6 +38,11 @@ impl Lifecycle {
         let is_new = *known != series;
         *known = series;
         is_new
+    }
+
+    /// Returns true if the list has changed.
+    pub fn set_missing_serial_keys(&self, keys: &str) -> bool {
+        std::mem::replace(&mut *self.missing_serial_keys.lock(), keys.to_owned()) != keys
     }
 
     fn series_of_other_keys(&self) -> MutexGuard<'_, Vec<String>> {
@@ -64,6 +71,7 @@ pub const READINESS: [&str; 10] =
 pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
     let lag = status.apply_lag();
     let others = lifecycle.series_of_other_keys();
+    let missing_keys = lifecycle.missing_serial_keys.lock();
     vec![
         check("started", lifecycle.is_started.load(Relaxed), || "listeners are not open yet".to_owned()),
         check("running", status.fatal.is_none() && status.role != Role::Shutdown, || {
@@ -94,8 +102,13 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
         check("disk", !status.disk_low || status.refuses_new_orders, || {
             "free disk space is below node.disk_floor, and other nodes have enough".to_owned()
         }),
-        check("serial_key", others.is_empty(), || {
-            format!("series {} was opened with a different key from the one in serials.key_file", others.join(", "))
+        check("serial_key", others.is_empty() && missing_keys.is_empty(), || {
+            let lacks = format!("serials.key_file and serials.more_key_files lack the ledger's key {missing_keys}");
+            if others.is_empty() {
+                lacks
+            } else {
+                format!("series {} was opened with a different key: {lacks}", others.join(", "))
+            }
         }),
         check("serving", !status.draining && !lifecycle.is_stopping.load(Relaxed), || {
             "this node is being drained or stopped".to_owned()

@@ -1,9 +1,12 @@
-//! Loader for the serial key, the secret from which printed codes are derived.
+//! Loader for the serial keys, the secrets from which printed codes are derived.
 
 use std::path::Path;
 
-use super::config::input;
+use super::config::{Serials, input};
+use crate::domain::KeyCheck;
 use crate::domain::serial_code::SerialKey;
+use crate::domain::serial_keys::KeyRing;
+use crate::limits::SERIAL_KEYS_MAX;
 
 /// Bytes of the key; two hexadecimal digits each in the file.
 const KEY_BYTES: usize = 32;
@@ -20,11 +23,42 @@ pub struct KeyFile {
 /// # Errors
 /// The file cannot be read or holds no valid key. The message never shows its contents.
 pub fn read(path: &Path) -> Result<KeyFile, String> {
+    read_named("serials.key_file", path)
+}
+
+/// Reads all keys of a node. Also returns whether any is a development key.
+///
+/// # Errors
+/// As [`read`], or there are too many files, or two hold the same key.
+pub fn read_all(serials: &Serials) -> Result<(KeyRing, bool), String> {
+    let (name, files) = ("serials.more_key_files", &serials.more_key_files);
+    if files.len() >= SERIAL_KEYS_MAX {
+        return Err(format!("{name} must list fewer than {SERIAL_KEYS_MAX} files, but lists {}", files.len()));
+    }
+    let KeyFile { key, mut is_for_development } = read(&serials.key_file)?;
+    let mut keys = KeyRing::new(key);
+    for path in files {
+        let file = read_named(name, path)?;
+        is_for_development |= file.is_for_development;
+        if !keys.insert(file.key) {
+            return Err(format!("{name}: {} holds the same key as another key file", path.display()));
+        }
+    }
+    Ok((keys, is_for_development))
+}
+
+/// Formats check values for a message.
+pub(super) fn list(checks: &[KeyCheck]) -> String {
+    checks.iter().map(hex::encode).collect::<Vec<_>>().join(", ")
+}
+
+/// Like [`read`]. `name` is the setting or flag that gave the path.
+pub(super) fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
-    let text = input::read_file(path).map_err(|error| format!("serials.key_file: cannot read {shown}: {error}"))?;
+    let text = input::read_file(path).map_err(|error| format!("{name}: cannot read {shown}: {error}"))?;
     let digits: String = input::content_lines(&text).flat_map(str::split_whitespace).collect();
     let key = parse(&digits).ok_or_else(|| {
-        format!("serials.key_file: {shown} must contain {} hexadecimal digits, not counting # comment lines", KEY_BYTES * 2)
+        format!("{name}: {shown} must contain {} hexadecimal digits, not counting # comment lines", KEY_BYTES * 2)
     })?;
     Ok(KeyFile { key: SerialKey::from_bytes(key), is_for_development: text.contains(DEVELOPMENT_MARK) })
 }

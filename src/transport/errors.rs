@@ -88,7 +88,9 @@ reasons! {
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
     RefundReused "REFUND_REUSED" AlreadyExists None;
     PolicyVersionReused "POLICY_VERSION_REUSED" AlreadyExists None;
+    SerialKeyReused "SERIAL_KEY_REUSED" AlreadyExists None;
     OtherSerialKey "OTHER_SERIAL_KEY" FailedPrecondition None;
+    SerialKeyMissing "SERIAL_KEY_MISSING" FailedPrecondition None;
     FloorRequired "FLOOR_REQUIRED" FailedPrecondition None;
     SeriesUnknown "SERIES_UNKNOWN" NotFound None;
     StockExhausted "STOCK_EXHAUSTED" ResourceExhausted None;
@@ -208,6 +210,7 @@ impl Failure {
             Refusal::PaymentIdReused { .. } => Reason::PaymentIdReused,
             Refusal::RefundReused { .. } => Reason::RefundReused,
             Refusal::PolicyVersionReused { .. } => Reason::PolicyVersionReused,
+            Refusal::SerialKeyReused => Reason::SerialKeyReused,
             Refusal::OtherSerialKey => Reason::OtherSerialKey,
             Refusal::FloorRequired => Reason::FloorRequired,
             Refusal::SeriesUnknown => Reason::SeriesUnknown,
@@ -506,6 +509,7 @@ mod tests {
             Refusal::PaymentIdReused { field: "amount_idr" },
             Refusal::RefundReused { field: "reference" },
             Refusal::PolicyVersionReused { field: "void_window_ms" },
+            Refusal::SerialKeyReused,
             Refusal::OtherSerialKey,
             Refusal::SeriesUnknown,
             Refusal::StockExhausted,

@@ -13,7 +13,7 @@ use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::serial_code::{self, Forged};
-use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber, restore};
+use crate::domain::{DocumentDigest, LedgerView, OrderState, SeriesCode, StampNumber, restore, serial_keys};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -43,12 +43,12 @@ impl<N: LedgerNode> Issuance<N> {
 }
 
 impl<N: LedgerNode> Issuance<N> {
-    /// Looks up a code that this node's key verifies. If the series was opened with a different
-    /// key, the code is not a valid code of that series.
+    /// Looks up a code that one of this node's keys verifies. Unless that is the key of its series,
+    /// the code is forged. A gap is the exception: a lost history may have used another key.
     async fn serial_status(
         &self,
-        series: SeriesCode,
-        number: StampNumber,
+        code: &str,
+        (series, number): (SeriesCode, StampNumber),
         document: Option<DocumentDigest>,
         consistency: Consistency,
         within: Duration,
@@ -68,9 +68,17 @@ impl<N: LedgerNode> Issuance<N> {
             };
             Ok((view.series(series)?, Ok((order, stamping))))
         };
-        let (mark, (series, held)) = self.handler.read(consistency, within, look_up).await?;
-        if let Some(series) = series {
-            self.handler.cache_key_check(&series)?;
+        let with_keys = move |view: &N::View| {
+            let (series, held) = look_up(view)?;
+            Ok((serial_keys::of_records(&view.totals()?, series.as_ref()), series, held))
+        };
+        let (mark, (keys, series, held)) = self.handler.read(consistency, within, with_keys).await?;
+        self.handler.cache_ledger_keys(&keys, consistency);
+        if let Some(series) = series
+            && serial_code::verify(self.handler.cache_key_check(&series)?, code).is_err()
+            && !matches!(held, Err(v1::SerialStatus::Gap))
+        {
+            return Ok(forged());
         }
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
         let (order, stamping) = match held {
@@ -96,6 +104,10 @@ impl<N: LedgerNode> Issuance<N> {
 /// Error for a reply that belongs to another kind of command, which is a bug.
 fn unexpected_reply() -> Status {
     Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command").status()
+}
+
+fn forged() -> v1::VerifySerialResponse {
+    v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
 }
 
 #[tonic::async_trait]
@@ -251,16 +263,15 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let request = request.get_ref();
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let document = validate::optional_document(&request.document_sha256).map_err(Failure::from)?;
-                let verified = serial_code::verify(self.handler.key(), &request.code);
-                let response = match verified {
-                    Ok((series, number)) => self.serial_status(series, number, document, consistency, within).await?,
-                    Err(forged) => {
-                        if let (Forged::NotOurs, Some(Ok(series))) =
-                            (forged, request.code.get(..SERIES_CHARS).map(SeriesCode::new))
-                        {
-                            self.handler.check_own_key(Some(series), until).await?;
+                let mut verdicts = self.handler.keys().keys().map(|key| serial_code::verify(key, &request.code));
+                let response = match verdicts.find(|verdict| *verdict != Err(Forged::NotOurs)) {
+                    Some(Ok(stamp)) => self.serial_status(&request.code, stamp, document, consistency, within).await?,
+                    Some(Err(_)) => forged(),
+                    None => {
+                        if let Some(Ok(series)) = request.code.get(..SERIES_CHARS).map(SeriesCode::new) {
+                            self.handler.check_all_keys(series, until).await?;
                         }
-                        v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), ..Default::default() }
+                        forged()
                     }
                 };
                 Ok(Response::new(response))

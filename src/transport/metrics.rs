@@ -177,6 +177,8 @@ methods! {
         trigger_snapshot "TriggerSnapshot" "unary";
         open_series "OpenSeries" "unary";
         list_series "ListSeries" "unary";
+        get_serial_keys "GetSerialKeys" "unary";
+        rotate_serial_key "RotateSerialKey" "unary";
         set_policy "SetPolicy" "unary";
         get_policy "GetPolicy" "unary";
         settle_refund "SettleRefund" "unary";

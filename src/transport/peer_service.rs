@@ -63,8 +63,8 @@ impl Peers {
         let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
         let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
         // Only the leader decides, so that a follower with the wrong key refuses no one.
-        if self.identity.has_other_serial_key(&request.serial_key_check) && self.node.status().leads() {
-            return Err(Failure::new(Reason::OtherSerialKey, "the joining node has a different serial key from the leader"));
+        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks) && self.node.status().leads() {
+            return Err(Failure::new(Reason::OtherSerialKey, "the joining node lacks a serial key that the leader holds"));
         }
         let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
         let supported = FeatureLevel(supported_level);
@@ -135,7 +135,7 @@ impl PeerService for Peers {
                     cluster_name,
                     made,
                     restored: self.node.restored_members().is_some(),
-                    serial_key_check: self.identity.serial_key_check.clone(),
+                    serial_key_checks: self.identity.serial_key_checks.to_vec(),
                     // Read before the membership, so that `false` is never sent with an older one.
                     overrides_addresses: self.identity.addresses().is_overriding(),
                     membership: self.node.ledger().meta().membership,

@@ -20,6 +20,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::PaymentIdReused { field },
         Refusal::RefundReused { field },
         Refusal::PolicyVersionReused { field },
+        Refusal::SerialKeyReused,
         Refusal::OtherSerialKey,
         Refusal::FloorRequired,
         Refusal::SeriesUnknown,
@@ -43,6 +44,7 @@ fn refusals() -> Vec<Refusal> {
             Refusal::SeriesReused { .. } | Refusal::OrderIdReused { .. } | Refusal::PaymentIdReused { .. } => {}
             Refusal::RefundReused { .. } | Refusal::PolicyVersionReused { .. } | Refusal::OtherSerialKey => {}
             Refusal::SeriesUnknown | Refusal::StockExhausted | Refusal::OrderUnknown | Refusal::RefundUnknown => {}
+            Refusal::SerialKeyReused => {}
             Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
             Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed | Refusal::FloorRequired => {}
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
@@ -92,7 +94,7 @@ fn misplaced<'a>(methods: &[(&str, Vec<&'a str>)]) -> Vec<&'a str> {
 #[test]
 fn protos_list_refusals_in_precedence_order() {
     // The other methods of the operators are no commands: the ledger refuses none of them.
-    let commands = ["OpenSeries", "SetPolicy", "SettleRefund"];
+    let commands = ["OpenSeries", "RotateSerialKey", "SetPolicy", "SettleRefund"];
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
     let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());

@@ -7,7 +7,7 @@ use stampede::domain::invariants::violations;
 use stampede::domain::restore::{self, Discarded, FloorError};
 use stampede::domain::{
     Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome, Place, Refusal, SerialGap,
-    apply_at_level,
+    apply_at_level, serial_keys,
 };
 
 use crate::support::*;
@@ -154,5 +154,35 @@ proptest! {
         restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(&gap.command));
         run(&mut restored, &after);
         prop_assert_eq!(&restored.serials() & &old.serials(), before);
+    }
+}
+
+#[test]
+fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_each_series() {
+    let all = [
+        open_with_key("D24", 7),
+        open_with_key("C24", 7),
+        rotate(7, 8),
+        open_with_key("B24", 8),
+        rotate(8, 9),
+        rotate(9, 6),
+        open_with_key("A24", 6),
+        rotate(6, 5),
+    ];
+    let keys = |history: &History| {
+        let of_series: Vec<_> = history.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
+        (serial_keys::of_ledger(&history.ledger).unwrap(), of_series)
+    };
+    for point in 0..=all.len() {
+        let mut restored = History::of(&all[..point]);
+        let (mut old, mut discarded) = (restored.clone(), Discarded::default());
+        all[point..].iter().for_each(|command| discarded.note(command, &old.run(command)));
+        let (kept_keys, kept) = (keys(&restored).0, restored.ledger.all_series().cloned().collect::<Vec<_>>());
+        let gaps = restore::gaps(&kept, &discarded, &BTreeMap::new()).unwrap();
+        for command in [vec![RECORD], restore::commands(&kept_keys, &discarded, &gaps)].concat() {
+            assert!(!matches!(restored.run(&command), Outcome::Refused(_)), "point {point}: {command:?}");
+        }
+        assert_eq!(keys(&restored), keys(&old), "point {point}");
+        assert_eq!(discarded.keys_after(&kept_keys), keys(&old).0, "point {point}");
     }
 }

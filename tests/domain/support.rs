@@ -38,6 +38,16 @@ pub(crate) fn open(code: &str, first_number: u64, capacity: u64) -> Command {
     Command::OpenSeries(terms(code, first_number, capacity))
 }
 
+/// Opens a series with the key whose check repeats this byte. [`open`] uses 7.
+pub(crate) fn open_with_key(code: &str, key: u8) -> Command {
+    let terms = SeriesTerms::new(series_code(code), stamp(100), 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [key; 8]);
+    Command::OpenSeries(terms.expect("valid"))
+}
+
+pub(crate) fn rotate(from: u8, to: u8) -> Command {
+    Command::RotateSerialKey { from: [from; 8], to: [to; 8] }
+}
+
 pub(crate) fn place(order: u8, account: &str, series: &str, stamps: u32) -> Command {
     Command::PlaceOrder {
         order: order_id(order),

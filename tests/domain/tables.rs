@@ -95,6 +95,34 @@ fn cancelled() -> Expect {
 }
 
 #[test]
+fn rotation_sets_the_key_of_new_series_and_never_returns_to_an_old_one() {
+    let rotated = || Done(Outcome::SerialKeyRotated);
+    let ledger = play(vec![
+        (1, rotate(7, 8), refused(Refusal::OtherSerialKey)),
+        (2, open_with_key("B24", 7), opened()),
+        (3, open_with_key("A24", 8), refused(Refusal::OtherSerialKey)),
+        (4, rotate(7, 7), refused(Refusal::SerialKeyReused)),
+        (5, rotate(6, 8), refused(Refusal::OtherSerialKey)),
+        (6, rotate(7, 8), rotated()),
+        (7, rotate(7, 8), AnswerOf(6)),
+        // Another operator has not seen the rotation.
+        (8, rotate(7, 9), refused(Refusal::OtherSerialKey)),
+        (9, open_with_key("A24", 7), refused(Refusal::OtherSerialKey)),
+        // It sorts before the first series, and must not pass for the original key.
+        (10, open_with_key("A24", 8), opened()),
+        (11, open_with_key("B24", 7), AnswerOf(2)),
+        (12, open_with_key("B24", 8), refused(Refusal::SeriesReused { field: "key_check" })),
+        (13, rotate(8, 7), refused(Refusal::SerialKeyReused)),
+        (14, rotate(8, 9), rotated()),
+        (15, rotate(7, 8), AnswerOf(6)),
+        (16, rotate(9, 8), refused(Refusal::SerialKeyReused)),
+        (17, open_with_key("C24", 9), opened()),
+    ]);
+    assert_eq!(stampede::domain::serial_keys::of_ledger(&ledger), Ok(vec![[7; 8], [8; 8], [9; 8]]));
+    assert_eq!(rotate(7, 8).level(), stampede::domain::FeatureLevel::ONE);
+}
+
+#[test]
 fn open_series_reports_first_differing_term_and_requires_one_key() {
     let of = |code, first_number, capacity, face_value_idr: u64, window_ms: u64, key_check| {
         let (code, first_number) = (series_code(code), stamp(first_number));

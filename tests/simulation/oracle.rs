@@ -51,7 +51,10 @@ impl Id {
             Command::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
             Command::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
             Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
-            Command::ExpireOrders { .. } | Command::RecordRestore { .. } | Command::SkipSerials { .. } => None,
+            Command::ExpireOrders { .. }
+            | Command::RecordRestore { .. }
+            | Command::SkipSerials { .. }
+            | Command::RotateSerialKey { .. } => None,
         }
     }
 }
@@ -393,7 +396,10 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         Command::SetPolicy(terms) => ledger
             .policy(terms.version())
             .map(|policy| policy.is_some_and(|policy| policy.terms == *terms && policy.set == place)),
-        Command::ExpireOrders { .. } | Command::RecordRestore { .. } | Command::SkipSerials { .. } => Ok(true),
+        Command::ExpireOrders { .. }
+        | Command::RecordRestore { .. }
+        | Command::SkipSerials { .. }
+        | Command::RotateSerialKey { .. } => Ok(true),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }

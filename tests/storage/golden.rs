@@ -4,6 +4,7 @@
 use std::fmt::Write;
 
 use prost::Message;
+use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
     AccountId, Command, FeatureLevel, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome,
@@ -96,6 +97,7 @@ fn payments() -> Vec<(&'static str, Payment)> {
 fn totals() -> Totals {
     Totals {
         restored_at_index: 0,
+        key_rotations: Vec::new(),
         orders_awaiting_payment: 1,
         orders_issued: 2,
         orders_cancelled: 3,
@@ -327,6 +329,8 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.push(("series with a gap", codec::encode_series(&series_with_gap())));
     all.push(("totals after a restore", codec::encode_totals(&restored_totals())));
     all.push(("audit restore", codec::encode_audit_record(&audit_record(restore()))));
+    all.push(("totals after a key rotation", codec::encode_totals(&rotated_totals())));
+    all.push(("audit key rotation", codec::encode_audit_record(&audit_record(rotation()))));
     all
 }
 
@@ -338,6 +342,17 @@ fn series_with_gap() -> Series {
 
 fn restored_totals() -> Totals {
     Totals { restored_at_index: 12, ..totals() }
+}
+
+fn rotated_totals() -> Totals {
+    Totals { key_rotations: vec![KeyRotation { from: [1; 8], to: [2; 8], place: place(12) }], ..totals() }
+}
+
+fn rotation() -> AuditBody {
+    let command = Command::RotateSerialKey { from: [1; 8], to: [2; 8] };
+    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone()]);
+    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::SerialKeyRotated };
+    AuditBody::Commands { batch, commands: vec![AuditedCommand { command, reply, expired: Vec::new() }], cluster: None }
 }
 
 fn restore() -> AuditBody {
@@ -400,7 +415,7 @@ fn encodings_round_trip() {
     for series in [series(), series_with_gap()] {
         assert_eq!(codec::decode_series(&codec::encode_series(&series)).unwrap(), series);
     }
-    for totals in [totals(), restored_totals()] {
+    for totals in [totals(), restored_totals(), rotated_totals()] {
         assert_eq!(codec::decode_totals(&codec::encode_totals(&totals)).unwrap(), totals);
     }
     for meta in [meta(), changed_meta(), raised_meta()] {
@@ -422,7 +437,8 @@ fn encodings_round_trip() {
         assert_eq!(entry.position, position(12));
         assert_eq!(format!("{:?}", entry.body), format!("{body:?}"), "{name}");
     }
-    for (name, body) in audit_bodies().into_iter().chain([("audit raise level", raise_level()), ("audit restore", restore())]) {
+    let of_level_1 = [("audit raise level", raise_level()), ("audit restore", restore()), ("audit key rotation", rotation())];
+    for (name, body) in audit_bodies().into_iter().chain(of_level_1) {
         let record = audit_record(body);
         assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record, "{name}");
     }

@@ -34,7 +34,7 @@ async fn issue(node: &TestNode, token: u8, valid_for_ms: i64) -> Result<CreateJo
 
 fn admit_request(node: &TestNode, token: u8, joiner: u8) -> AdmitRequest {
     AdmitRequest {
-        serial_key_check: Default::default(),
+        serial_key_checks: Vec::new(),
         token_id: vec![token; 16].into(),
         secret: SECRET.to_vec().into(),
         joiner: vec![joiner; 16].into(),

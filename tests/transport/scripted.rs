@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use stampede::consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason};
 use stampede::domain::serial_code::{self, SerialKey};
+use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::{
     Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Outcome, Payment,
     PaymentName, PaymentOutcome, Place, Policy, Quantity, Refund, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
@@ -92,7 +93,8 @@ impl LedgerView for ScriptedView {
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {
-        Ok(Totals::default())
+        let Ok(totals) = self.ledger.totals();
+        Ok(totals)
     }
 
     fn expiring(&self, _until: LedgerTime, _limit: usize) -> Result<Vec<Order>, StorageError> {
@@ -296,6 +298,17 @@ async fn forged_code_is_detected_without_a_read() {
         assert_eq!((answer.status(), answer.mark), (v1::SerialStatus::Forged, None));
         assert_eq!(reads.load(SeqCst), 1);
     }
+}
+
+#[tokio::test]
+async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_key() {
+    let (new_key, mut there) = (SerialKey::from_bytes([8; 32]), node(issues(2)));
+    let rotation = KeyRotation { from: key().key_check(), to: new_key.key_check(), place: Place { log_index: 2, offset: 0 } };
+    there.view.ledger.absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
+    let (mut client, _port) = serve(there).await;
+    let code = serial_code::encode(&new_key, SeriesCode::new("ZZZ").unwrap(), StampNumber::new(5).unwrap()).to_string();
+    let status = client.verify_serial(v1::VerifySerialRequest { code, ..Default::default() }).await.unwrap_err();
+    assert_eq!(info(&status).reason, "SERIAL_KEY_MISMATCH");
 }
 
 #[tokio::test]

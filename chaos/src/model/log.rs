@@ -242,6 +242,8 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
         }
         Command::OpenSeries(open) => wire::open_series(&open)?,
+        // No drill rotates the serial key.
+        Command::RotateSerialKey(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

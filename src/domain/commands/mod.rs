@@ -11,6 +11,7 @@ mod open_series;
 mod place_order;
 mod record_payment;
 mod record_restore;
+mod rotate_serial_key;
 mod set_policy;
 mod settle_refund;
 mod skip_serials;
@@ -66,6 +67,7 @@ pub fn apply_at_level<V: LedgerView>(
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
         Command::RecordRestore { .. } => record_restore::decide(view, step),
         Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
+        Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
     }
 }
 

@@ -1,12 +1,12 @@
 //! `OpenSeries`: puts a range of serial numbers on sale. [`SeriesTerms`] enforces the limits.
 //!
 //! The ranges of different series may overlap, because a stamp is identified by its series *and*
-//! its number. All series use one serial key, so a node can check against any of them that it
-//! prints and verifies the same codes as its peers.
+//! its number. A series must use the ledger's current serial key, and keeps it for ever.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
+use crate::domain::serial_keys;
 use crate::domain::series::{Series, SeriesTerms};
 
 pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -> Result<Decision, V::Error> {
@@ -16,7 +16,7 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -
             None => Decision::replayed(opened.opened, Outcome::SeriesOpened),
         });
     }
-    if view.first_series()?.is_some_and(|first| first.key_check != terms.key_check()) {
+    if serial_keys::of_ledger(view)?.last().is_some_and(|current| *current != terms.key_check()) {
         return Ok(Decision::refused(step.place, Refusal::OtherSerialKey));
     }
     let mut series = Series::opened(terms, step.place);

@@ -35,8 +35,11 @@ pub struct Manifest {
     /// By that node's clock.
     pub taken_at_ms: u64,
     pub data_format: u32,
-    /// Identifies the serial key without revealing it.
+    /// Identifies the ledger's original serial key without revealing it.
     pub key_check: String,
+    /// The same for the key of each rotation, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub later_key_checks: Vec<String>,
     pub state: State,
     pub files: Vec<LedgerFile>,
 }
@@ -109,6 +112,11 @@ impl Manifest {
         self.files.iter().fold(0, |sum, file| sum.saturating_add(file.size_bytes))
     }
 
+    /// The check values of all serial keys, the original first.
+    pub fn key_checks(&self) -> impl Iterator<Item = String> {
+        std::iter::once(&self.key_check).chain(&self.later_key_checks).cloned()
+    }
+
     pub(super) fn encode(&self) -> Vec<u8> {
         serde_json::to_vec_pretty(self).expect("a manifest has only strings and integers")
     }
@@ -133,6 +141,7 @@ impl Backup {
             taken_at_ms: header.taken_at_ms,
             data_format: header.data_format,
             key_check: hex::encode(header.key_check),
+            later_key_checks: header.later_key_checks.iter().map(hex::encode).collect(),
             state: State::of(&meta, LedgerTime(header.ledger_time_ms)),
             files: files.collect(),
         };

@@ -112,7 +112,7 @@ fn check_ledger(backup: &Backup, dir: &Path) -> Result<OfflineLedger, Failure> {
         let cause = format!("its files hold another state (log index {at}) than its manifest describes (log index {promised})");
         return Err(refused(backup, cause));
     }
-    if summary.key_check.is_some_and(|check| hex::encode(check) != manifest.key_check) {
+    if !summary.key_checks.is_empty() && !summary.key_checks.iter().map(hex::encode).eq(manifest.key_checks()) {
         return Err(refused(backup, "its series were opened with another key than its manifest names"));
     }
     let (promised, scanned) = (summary.meta.digest, ledger.digest().map_err(unreadable)?);

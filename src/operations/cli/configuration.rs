@@ -31,7 +31,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
     match command {
         ConfigCommand::Validate(args) => {
             let loaded = load(args)?;
-            node::read_key(&loaded.config)?;
+            node::read_keys(&loaded.config)?;
             node::read_gateway_secrets(&loaded.config)?;
             node::midtrans_status(&loaded.config)?;
             for warning in loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)) {

@@ -293,10 +293,11 @@ fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("ORDER_ID_REUSED" | "SERIES_REUSED", _) => {
             (Code::Failed, "the id belongs to a different request: look it up, or choose a new id")
         }
-        ("OTHER_SERIAL_KEY", _) => (
+        ("OTHER_SERIAL_KEY" | "SERIAL_KEY_MISSING", _) => (
             Code::RefusedForSafety,
-            "use another node; restart this one with the other nodes' serials.key_file, never with a different key",
+            "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
         ),
+        ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
         ("PAYMENT_ID_REUSED", _) => {
             (Code::Failed, "look it up with `stampede payment get`; a different payment needs a different --payment-id")
         }

@@ -29,6 +29,7 @@ use ledger::events;
 use ledger::order;
 use ledger::payment;
 use ledger::refund;
+use ledger::serial_key;
 use ledger::series;
 use ledger::settings;
 use ledger::stamp;
@@ -171,6 +172,9 @@ enum Command {
     /// Open and list series of serial numbers
     #[command(subcommand)]
     Series(series::SeriesCommand),
+    /// Show the serial keys, and rotate the key of new series
+    #[command(subcommand)]
+    SerialKey(serial_key::SerialKeyCommand),
     /// List the refunds due, and record that they were paid out
     #[command(subcommand)]
     Refund(refund::RefundCommand),
@@ -247,6 +251,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Payment(command) => block_on(payment::run(&global, command)),
         Command::Stamp(command) => block_on(stamp::run(&global, command)),
         Command::Series(command) => block_on(series::run(&global, command)),
+        Command::SerialKey(command) => block_on(serial_key::run(&global, command)),
         Command::Refund(command) => block_on(refund::run(&global, command)),
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),

@@ -278,6 +278,7 @@ from_value! {
     SocketAddr: Value::Listen(address) => *address;
     PathBuf: Value::Path(path) => path.clone();
     Option<PathBuf>: Value::OptionalPath(path) => path.clone();
+    Vec<PathBuf>: Value::Paths(paths) => paths.clone();
     Vec<MemberAddresses>: Value::Members(members) => members.clone();
     Profile: Value::Text(text) => Self::named(text);
     LogFormat: Value::Text(text) => if text == "text" { Self::Text } else { Self::Json };

@@ -195,6 +195,11 @@ sections! {
         /// If wrong: a node is not ready if its series were opened with a different key. If the key
         /// is lost, no code can be verified; if it leaks, any code can be forged.
         key_file: PathBuf = Kind::Path;
+        /// Files with further keys, for `stampede serial-key rotate`. The ledger decides which key
+        /// a series uses, so the order does not matter. Keep every key that it has ever used. If
+        /// wrong: a node that lacks one of the ledger's keys is not ready, and neither prints nor
+        /// verifies that key's codes.
+        more_key_files: Vec<PathBuf> = Kind::Paths;
     }
 
     /// Payment gateways that send webhook notifications to this node. Each file has one secret per

@@ -41,6 +41,8 @@ pub(super) enum Kind {
     Path,
     /// Empty stands for none.
     OptionalPath,
+    /// A TOML array, or text with commas between the paths.
+    Paths,
     /// `host:port`; empty stands for none.
     OptionalAddress,
     /// `https://host`, with an optional port and path; empty stands for none.
@@ -64,6 +66,7 @@ pub(super) enum Value {
     Listen(SocketAddr),
     Path(PathBuf),
     OptionalPath(Option<PathBuf>),
+    Paths(Vec<PathBuf>),
     Members(Vec<MemberAddresses>),
 }
 
@@ -118,6 +121,7 @@ impl Kind {
             (Self::BackupTarget, toml::Value::String(text)) if matches!(text.parse(), Ok(Location::Folder(_))) => {
                 Ok(Value::Text(directory.join(text).display().to_string()))
             }
+            (Self::Paths, _) => read_paths(value, directory),
             (Self::Members, toml::Value::Array(_)) => read_members(value),
             (_, toml::Value::String(text)) => self.read_text(text),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
@@ -144,6 +148,8 @@ impl Kind {
             }
             Self::Path => Value::Path(PathBuf::from(checked_path(path())?)),
             Self::OptionalPath => Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(path()))),
+            Self::Paths if text.starts_with('[') => read_paths(&text.parse().map_err(|_| unreadable())?, Path::new(""))?,
+            Self::Paths => read_paths(&text.into(), Path::new(""))?,
             Self::Name { .. } => Value::Text(text.to_owned()),
             Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
@@ -185,6 +191,7 @@ impl Kind {
             Self::Flag { default } => Some(Value::Flag(*default)),
             Self::Listen { default } => Some(Value::Listen(*default)),
             Self::OptionalPath => Some(Value::OptionalPath(None)),
+            Self::Paths => Some(Value::Paths(Vec::new())),
             Self::OptionalAddress | Self::OptionalHttpsUrl | Self::BackupTarget => Some(Value::Text(String::new())),
             Self::Members => Some(Value::Members(Vec::new())),
             Self::Path => None,
@@ -204,6 +211,7 @@ impl Kind {
             Self::Listen { .. } => "an address, ip:port".to_owned(),
             Self::Path => "a path".to_owned(),
             Self::OptionalPath => "a path, or nothing".to_owned(),
+            Self::Paths => "a list of paths".to_owned(),
             Self::OptionalAddress => "host:port, or nothing".to_owned(),
             Self::OptionalHttpsUrl => "an https:// URL, or nothing".to_owned(),
             Self::BackupTarget => "a folder, s3://bucket/prefix, or nothing".to_owned(),
@@ -228,6 +236,9 @@ impl Value {
                 let shown = path.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
                 toml::Value::String(shown).to_string()
             }
+            Self::Paths(paths) => {
+                toml::Value::from(paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>()).to_string()
+            }
             Self::Members(members) => {
                 let lines: Vec<String> = members.iter().map(print_member).collect();
                 if lines.is_empty() { "[]".to_owned() } else { format!("[\n{}]", lines.concat()) }
@@ -244,6 +255,15 @@ fn print_member(member: &MemberAddresses) -> String {
 
 fn checked_path(text: &str) -> Result<&str, String> {
     if text.is_empty() { Err("expected a path, found an empty string".to_owned()) } else { Ok(text) }
+}
+
+fn read_paths(value: &toml::Value, directory: &Path) -> Result<Value, String> {
+    let paths = match value {
+        toml::Value::String(text) => text.split(',').map(str::trim).filter(|path| !path.is_empty()).map(Into::into).collect(),
+        _ => Vec::<String>::deserialize(value.clone())
+            .map_err(|_| format!("expected a list of paths in quotes, found {}", describe_toml(value)))?,
+    };
+    paths.iter().map(|path| Ok(directory.join(checked_path(path)?))).collect::<Result<_, _>>().map(Value::Paths)
 }
 
 /// The error does not repeat the text, which may contain a password.

@@ -34,7 +34,7 @@ const USE_NEW_DIRECTORY: &str = "set node.data_dir to a new directory, and retry
 pub(super) async fn resolve_identity(
     config: &Config,
     join: Option<&str>,
-    key_check: KeyCheck,
+    key_checks: &[KeyCheck],
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
@@ -54,7 +54,7 @@ pub(super) async fn resolve_identity(
             let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
             Err(Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY))
         }
-        (0, _, Some(join)) => join_with_token(config, &join, at, key_check).await,
+        (0, _, Some(join)) => join_with_token(config, &join, at, key_checks).await,
         (0, _, None) => {
             let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
@@ -85,15 +85,15 @@ async fn join_with_token(
     config: &Config,
     join: &JoinToken,
     at: AdvertisedAddresses,
-    key_check: KeyCheck,
+    key_checks: &[KeyCheck],
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let path = config.node.data_dir.clone();
     let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
     tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
-    let admitted = contact::request_admission(join, joiner, &at, &key_check).await.map_err(|refused| {
+    let admitted = contact::request_admission(join, joiner, &at, key_checks).await.map_err(|refused| {
         let next = if refused.is_about_serial_key {
             format!(
-                "copy the cluster's serial key to {}, and retry with the same --join TOKEN",
+                "copy the cluster's serial key to {}, list any further keys in serials.more_key_files, and retry with the same --join TOKEN",
                 config.serials.key_file.display()
             )
         } else {

@@ -35,12 +35,13 @@ use super::config::{Config, LoadedConfig, MemberAddresses};
 use super::exit::{Code, Failure};
 use super::gateway_secrets;
 use super::health::Lifecycle;
-use super::serial_key::{self, KeyFile};
+use super::serial_key;
 use super::storage_stats::StorageSample;
 use super::telemetry::LogControl;
 use crate::clock;
 use crate::consensus::{Node, NodeSettings, NodeStatus, TransferError};
 use crate::domain::invariants::contradictions;
+use crate::domain::serial_keys::KeyRing;
 use crate::domain::{KeyCheck, LedgerView as _};
 use crate::limits::{MEMBER_CONTACT_TIMEOUT, PEERS_POLL_INTERVAL, TRANSFER_ATTEMPT_TIMEOUT};
 use crate::proto::storage::{AddressChange, MemberNode};
@@ -83,7 +84,7 @@ pub async fn run(
     let config = &loaded.config;
     let secrets = Secrets {
         gateways: reload::watch_gateway_secrets(config)?,
-        serial_key: read_key(config)?,
+        serial_keys: read_keys(config)?,
         midtrans_status: midtrans_status(config)?,
     };
     tracing::info!(event = "node_starting", node = config.node.id, version = env!("CARGO_PKG_VERSION"), "starting");
@@ -95,7 +96,7 @@ pub async fn run(
         tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
     }
     let running = tokio::select! {
-        started = start(config, join, secrets.serial_key.key.key_check()) => started?,
+        started = start(config, join, secrets.serial_keys.checks()) => started?,
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
@@ -137,19 +138,28 @@ async fn serve_and_stop(
 }
 
 /// # Errors
-/// The file cannot be read, or holds no key.
-pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
-    let key = serial_key::read(&config.serials.key_file)
+/// A file cannot be read, or holds no key of its own.
+pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
+    let (keys, has_development_key) = serial_key::read_all(&config.serials)
         .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))?;
-    if key.is_for_development {
-        tracing::warn!(event = "development_key", "the serial key is marked as a development key: anyone can forge codes");
+    if has_development_key {
+        tracing::warn!(event = "development_key", "a serial key is marked as a development key: anyone can forge codes");
     }
-    Ok(key)
+    Ok(keys)
+}
+
+/// Like [`read_keys`], for `serials.key_file` alone.
+///
+/// # Errors
+/// The file cannot be read, or holds no key.
+pub fn read_key(config: &Config) -> Result<serial_key::KeyFile, Failure> {
+    serial_key::read(&config.serials.key_file)
+        .map_err(|problem| Failure::new(Code::Configuration, problem, "see docs/deploy.md for how to generate a key"))
 }
 
 /// Secrets read from files.
 struct Secrets {
-    serial_key: KeyFile,
+    serial_keys: KeyRing,
     gateways: gateways::SharedSecrets,
     midtrans_status: Option<gateways::StatusClient>,
 }
@@ -170,9 +180,9 @@ pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>
     })
 }
 
-async fn start(config: &Config, join: Option<&str>, key_check: KeyCheck) -> Result<RunningNode, Failure> {
+async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>) -> Result<RunningNode, Failure> {
     let started = std::time::Instant::now();
-    let (data, at) = join::resolve_identity(config, join, key_check).await?;
+    let (data, at) = join::resolve_identity(config, join, &key_checks).await?;
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let opened = data.clone();
     let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
@@ -186,7 +196,7 @@ async fn start(config: &Config, join: Option<&str>, key_check: KeyCheck) -> Resu
         "log and ledger are open"
     );
     let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
-    let identity = identity.reached_at(&at.peer).with_serial_key(key_check);
+    let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks);
     let address_change = addresses::load(&identity, &ledger.meta()).map_err(|error| fatal::of_storage(&error))?;
     let named = configured_members(config);
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;

@@ -66,7 +66,7 @@ impl Ports {
         let served = serve_peers(listener, node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
 
-        let edge = Handler::start(running.node.clone(), secrets.serial_key.key, running.on_storage_error());
+        let edge = Handler::start_with_keys(running.node.clone(), secrets.serial_keys, running.on_storage_error());
         let edge = edge.map_err(|error| {
             Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
         })?;
@@ -99,6 +99,7 @@ impl Ports {
         }
         let service =
             Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
+        let service = service.with_peers(running.peers.clone());
         let service = service.completing_status(observe::complete_status(config, metrics.findings.clone()));
         super::backups::start(config, &service, metrics.backups.clone(), close_outer.subscribe())?;
         let inside = node_internals(running, loaded, log, metrics.clone());
@@ -178,8 +179,8 @@ async fn bind(name: &'static str, address: std::net::SocketAddr) -> Result<TcpLi
     })
 }
 
-/// Marks the node not ready if its serial key differs from the cluster's, because it can then
-/// neither print nor verify codes.
+/// Marks the node not ready if it lacks one of the ledger's serial keys, because it can then
+/// neither print nor verify that key's codes.
 async fn watch_serial_key(edge: Handler<ClusterNode>, lifecycle: Arc<Lifecycle>, closed: watch::Receiver<bool>) {
     let watching = async {
         let mut ticks = interval(SERIAL_KEY_INTERVAL);
@@ -188,11 +189,13 @@ async fn watch_serial_key(edge: Handler<ClusterNode>, lifecycle: Arc<Lifecycle>,
             // A read error either stops the node elsewhere or is retried on the next tick.
             let _ = edge.meet_all_series().await;
             let others: Vec<String> = edge.series_of_other_keys().iter().map(ToString::to_string).collect();
-            if lifecycle.set_series_of_other_keys(others.clone()) {
+            let keys = crate::operations::serial_key::list(&edge.missing_keys());
+            if lifecycle.set_series_of_other_keys(others.clone()) | lifecycle.set_missing_serial_keys(&keys) {
                 tracing::error!(
                     event = "serial_key_mismatch",
                     series = others.join(","),
-                    "series were opened with a different key from the one in serials.key_file: cannot print or verify their codes"
+                    keys,
+                    "serials.key_file and serials.more_key_files lack keys of the ledger: cannot print or verify their codes"
                 );
             }
         }

@@ -30,9 +30,7 @@ pub async fn restore(
     observer: &dyn Observer,
 ) -> Result<Restored, Failure> {
     let Backup { id, manifest } = source.backup;
-    if hex::encode(node.key_check) != manifest.key_check {
-        return Err(node.other_key(&format!("backup {id}")));
-    }
+    node.check_keys(manifest.key_checks(), &format!("backup {id}"))?;
     let mut rebuild = Rebuild::start(node, source.point)?;
     replay_backup(source, &mut rebuild, observer).await?;
     if source.with_archive {

@@ -15,7 +15,7 @@ use super::config::Config;
 use super::exit::{Code, Failure};
 use super::node;
 use crate::domain::restore::{self, Discarded, FloorError, SeriesGap};
-use crate::domain::{KeyCheck, SeriesCode};
+use crate::domain::{Command, KeyCheck, SeriesCode, serial_keys};
 use crate::proto::storage::MemberNode;
 use crate::storage::StorageError;
 use crate::storage::audit::AuditRecord;
@@ -30,13 +30,13 @@ pub struct NewNode {
     data_dir: PathBuf,
     cluster_name: String,
     members: Vec<MemberNode>,
-    key_file: PathBuf,
-    key_check: KeyCheck,
+    /// Check values of its serial keys, in hexadecimal.
+    key_checks: Vec<String>,
 }
 
 impl NewNode {
     /// # Errors
-    /// The configuration is not that of a listed member, or its serial key cannot be read.
+    /// The configuration is not that of a listed member, or a serial key cannot be read.
     pub fn of(config: &Config) -> Result<Self, Failure> {
         let members = node::members(config);
         if members.iter().all(|member| member.node_id != config.node.id) {
@@ -48,18 +48,20 @@ impl NewNode {
             data_dir: config.node.data_dir.clone(),
             cluster_name: config.cluster.name.clone(),
             members,
-            key_file: config.serials.key_file.clone(),
-            key_check: node::read_key(config)?.key.key_check(),
+            key_checks: node::read_keys(config)?.checks().iter().map(hex::encode).collect(),
         })
     }
 
-    fn other_key(&self, source: &str) -> Failure {
-        let message = format!("{} does not hold the serial key of {source}", self.key_file.display());
-        Failure::new(
-            Code::VerificationFailed,
-            message,
-            "set serials.key_file to the old cluster's key: no code verifies without it",
-        )
+    /// Checks that the node holds the serial keys with the `needed` check values.
+    fn check_keys(&self, needed: impl Iterator<Item = String>, source: &str) -> Result<(), Failure> {
+        let missing: Vec<_> = needed.filter(|check| !self.key_checks.contains(check)).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let message = format!("this node does not hold the serial key {} of {source}", missing.join(", "));
+        let next = "name all keys of the old cluster in serials.key_file and serials.more_key_files: no code verifies without \
+                    its key";
+        Err(Failure::new(Code::VerificationFailed, message, next))
     }
 }
 
@@ -73,6 +75,10 @@ pub struct Loss {
     /// Payments in the known entries that are not kept.
     pub discarded_payments: u64,
     pub gaps: Vec<SeriesGap>,
+    /// The serial keys of the kept and the discarded records.
+    keys: Vec<KeyCheck>,
+    /// The commands that make the gaps, and that repeat the discarded rotations.
+    commands: Vec<Command>,
 }
 
 impl Loss {
@@ -88,7 +94,10 @@ impl Loss {
             };
             Failure::new(Code::RefusedForSafety, error.to_string(), next)
         })?;
+        let kept_keys = serial_keys::of_records(&kept.totals, series.first());
         Ok(Self {
+            keys: later.discarded.keys_after(&kept_keys),
+            commands: restore::commands(&kept_keys, &later.discarded, &gaps),
             old_cluster_id: old_cluster_id.to_owned(),
             last_known_index: later.last_index.max(kept.position().index),
             discarded_payments: later.discarded.payments,

@@ -94,6 +94,7 @@ impl<'a> Rebuild<'a> {
     /// Appends the restore, its gaps and the new members, and completes the directory.
     pub(super) async fn finish(self, old_cluster_id: &str, floors: &Floors) -> Result<Restored, Failure> {
         let loss = Loss::new(old_cluster_id, self.kept().map_err(failure)?, &self.later, floors)?;
+        self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
         let old_cluster = Uuid::parse_str(old_cluster_id).map_err(|error| {
             Failure::new(
                 Code::VerificationFailed,
@@ -112,8 +113,7 @@ impl<'a> Rebuild<'a> {
         let restored_at_index = last.index + 1 + bodies.len() as u64;
         bodies.push(batch(&[Command::RecordRestore { old_cluster: old_cluster.into_bytes(), at_ms: clock::unix_ms() }]));
         if !Bug::RestoreSkipsSerialRule.is_active() {
-            let commands: Vec<_> = loss.gaps.iter().map(|gap| gap.command.clone()).collect();
-            bodies.extend(commands.chunks(limits::BATCH_COMMANDS_MAX).map(batch));
+            bodies.extend(loss.commands.chunks(limits::BATCH_COMMANDS_MAX).map(batch));
         }
         bodies.push(EntryBody::Membership(self.membership()));
         let entry = |(index, body)| CommittedEntry { position: LogPosition { term: last.term + 1, index }, body };

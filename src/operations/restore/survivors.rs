@@ -121,9 +121,7 @@ impl Survivors {
     /// directory is not empty. Nothing is left behind.
     pub async fn recover(&self, node: &NewNode, floors: &Floors, observer: &dyn Observer) -> Result<Restored, Failure> {
         let (best, plan) = (self.best(), self.plan(floors)?);
-        if plan.kept.series.values().any(|series| series.key_check != node.key_check) {
-            return Err(node.other_key(&format!("the ledger in {}", best.dir.display())));
-        }
+        node.check_keys(plan.keys.iter().map(hex::encode), &format!("the ledger in {}", best.dir.display()))?;
         let (mut next, last) = (0, best.committed_index());
         let mut rebuild = Rebuild::start(node, RestorePoint::Index(last))?;
         observer.begin("replaying", Amount::Entries(last + 1));

@@ -28,7 +28,7 @@ impl Redactor {
     pub(super) fn for_secrets(config: &Config) -> Self {
         let mut known = BTreeMap::new();
         let gateways = [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file];
-        for file in gateways.into_iter().flatten().chain([&config.serials.key_file]) {
+        for file in gateways.into_iter().flatten().chain([&config.serials.key_file]).chain(&config.serials.more_key_files) {
             known.extend(secrets_in(file).into_iter().map(|secret| (secret, SECRET.to_owned())));
         }
         Self::new(known, false)
@@ -106,6 +106,7 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     }
     add_path(places, &config.node.data_dir, "node.data_dir");
     add_path(places, &config.serials.key_file, "serials.key_file");
+    config.serials.more_key_files.iter().for_each(|file| add_path(places, file, "serials.more_key_files"));
     if !config.backup.target.is_empty() {
         add_path(places, Path::new(&config.backup.target), "backup.target");
     }

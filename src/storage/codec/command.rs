@@ -57,6 +57,10 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::SkipSerials { series, floor } => {
             Kind::SkipSerials(proto::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
+        Command::RotateSerialKey { from, to } => Kind::RotateSerialKey(proto::RotateSerialKey {
+            from_key_check: bytes::Bytes::copy_from_slice(from),
+            to_key_check: bytes::Bytes::copy_from_slice(to),
+        }),
     };
     proto::Command { command: Some(kind) }
 }
@@ -113,6 +117,10 @@ pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageEr
         Kind::SkipSerials(command) => Ok(Command::SkipSerials {
             series: checked("SkipSerials command", "series_code", SeriesCode::new(&command.series_code))?,
             floor: command.floor,
+        }),
+        Kind::RotateSerialKey(command) => Ok(Command::RotateSerialKey {
+            from: fixed_bytes("RotateSerialKey command", "from_key_check", &command.from_key_check)?,
+            to: fixed_bytes("RotateSerialKey command", "to_key_check", &command.to_key_check)?,
         }),
     }
 }

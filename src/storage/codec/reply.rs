@@ -36,6 +36,7 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::OrdersExpired { count } => Kind::OrdersExpired(proto::OrdersExpired { count: *count }),
         Outcome::RestoreRecorded => Kind::RestoreRecorded(proto::RestoreRecorded {}),
         Outcome::SerialsSkipped(gap) => Kind::SerialsSkipped(gap_to_proto(*gap)),
+        Outcome::SerialKeyRotated => Kind::SerialKeyRotated(proto::SerialKeyRotated {}),
         Outcome::Refused(refusal) => Kind::Refused(proto::Refused {
             reason: refusal.reason().to_owned(),
             field: refusal.field().unwrap_or_default().to_owned(),
@@ -68,6 +69,7 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::OrdersExpired(expired) => Outcome::OrdersExpired { count: expired.count },
         Kind::RestoreRecorded(_) => Outcome::RestoreRecorded,
         Kind::SerialsSkipped(gap) => Outcome::SerialsSkipped(gap_from_proto(WHAT, *gap)?),
+        Kind::SerialKeyRotated(_) => Outcome::SerialKeyRotated,
         Kind::Refused(refused) => Outcome::Refused(refusal(refused)?),
     };
     Ok(Reply { place, replayed: reply.replayed, outcome })
@@ -173,7 +175,8 @@ mod tests {
             Some(Refusal::OrderIdReused { .. }) => Refusal::PaymentIdReused { field: FIELDS[9] },
             Some(Refusal::PaymentIdReused { .. }) => Refusal::RefundReused { field: FIELDS[10] },
             Some(Refusal::RefundReused { .. }) => Refusal::PolicyVersionReused { field: FIELDS[12] },
-            Some(Refusal::PolicyVersionReused { .. }) => Refusal::OtherSerialKey,
+            Some(Refusal::PolicyVersionReused { .. }) => Refusal::SerialKeyReused,
+            Some(Refusal::SerialKeyReused) => Refusal::OtherSerialKey,
             Some(Refusal::OtherSerialKey) => Refusal::FloorRequired,
             Some(Refusal::FloorRequired) => Refusal::SeriesUnknown,
             Some(Refusal::SeriesUnknown) => Refusal::StockExhausted,
@@ -226,7 +229,8 @@ mod tests {
             Some(Outcome::PolicySet) => Outcome::OrdersExpired { count: 5 },
             Some(Outcome::OrdersExpired { .. }) => Outcome::RestoreRecorded,
             Some(Outcome::RestoreRecorded) => Outcome::SerialsSkipped(SerialGap { first: 7, end: 90 }),
-            Some(Outcome::SerialsSkipped(_)) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
+            Some(Outcome::SerialsSkipped(_)) => Outcome::SerialKeyRotated,
+            Some(Outcome::SerialKeyRotated) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
             Some(Outcome::PaymentRecorded(outcome)) => match payment_outcome_after(Some(outcome)) {
                 Some(next) => Outcome::PaymentRecorded(next),
                 None => Outcome::Refused(refusal_after(None)?),

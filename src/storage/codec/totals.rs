@@ -2,7 +2,8 @@
 
 use prost::Message;
 
-use super::{corrupt, message};
+use super::{corrupt, fixed_bytes, message, place, place_to_proto};
+use crate::domain::serial_keys::KeyRotation;
 use crate::domain::{LedgerTime, PaymentCounts, Rupiah, Totals};
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
@@ -36,6 +37,7 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
         policy_version: totals.policy_version,
         ledger_time_ms: totals.ledger_time.0,
         restored_at_index: totals.restored_at_index,
+        key_rotations: totals.key_rotations.iter().map(rotation_to_proto).collect(),
     };
     record.encode_to_vec()
 }
@@ -84,5 +86,23 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         policy_version: record.policy_version,
         ledger_time: LedgerTime(record.ledger_time_ms),
         restored_at_index: record.restored_at_index,
+        key_rotations: record.key_rotations.iter().map(rotation_from_proto).collect::<Result<_, _>>()?,
+    })
+}
+
+fn rotation_to_proto(rotation: &KeyRotation) -> proto::KeyRotation {
+    proto::KeyRotation {
+        from_key_check: bytes::Bytes::copy_from_slice(&rotation.from),
+        to_key_check: bytes::Bytes::copy_from_slice(&rotation.to),
+        place: Some(place_to_proto(rotation.place)),
+    }
+}
+
+fn rotation_from_proto(rotation: &proto::KeyRotation) -> Result<KeyRotation, StorageError> {
+    let what = "key rotation";
+    Ok(KeyRotation {
+        from: fixed_bytes(what, "from_key_check", &rotation.from_key_check)?,
+        to: fixed_bytes(what, "to_key_check", &rotation.to_key_check)?,
+        place: place(what, "place", rotation.place)?,
     })
 }

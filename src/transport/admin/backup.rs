@@ -100,7 +100,8 @@ impl BackupSource {
             ledger_meta: encode_meta(&ledger.summary.meta),
             ledger_time_ms: ledger.summary.ledger_time.0,
             // The ledger's key comes first, because this node may have been given a wrong one.
-            key_check: ledger.summary.key_check.unwrap_or_else(|| self.handler.key_check()).to_vec(),
+            key_check: ledger.summary.key_checks.first().copied().unwrap_or_else(|| self.handler.key_check()).to_vec(),
+            later_key_checks: ledger.summary.key_checks.iter().skip(1).map(|check| check.to_vec()).collect(),
             files: files.collect(),
         };
         Ok(PinnedBackup { source: self.clone(), ledger: Arc::new(ledger), header })

@@ -69,6 +69,7 @@ fn command_events(audited: &AuditedCommand) -> Vec<Event> {
             admin::logged_command::Command::SettleRefund(refund) => Event::RefundSettled(refund),
             admin::logged_command::Command::SetPolicy(terms) => Event::PolicySet(terms),
             admin::logged_command::Command::RecordRestore(restore) => Event::HistoryRestored(restore),
+            admin::logged_command::Command::RotateSerialKey(rotation) => Event::SerialKeyRotated(rotation),
             // The ledger never produces this outcome. A replay of the audit record would report it.
             _ => return Vec::new(),
         },

@@ -10,6 +10,7 @@ pub(super) mod events;
 pub(super) mod exports;
 pub mod members;
 pub mod pagination;
+mod serial_keys;
 mod service;
 pub(super) mod status;
 pub(super) mod streaming;
@@ -29,7 +30,7 @@ use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::ClusterNode;
 use crate::transport::metrics::CallMetrics;
-use crate::transport::peers::{self, ClusterIdentity};
+use crate::transport::peers::{self, ClusterIdentity, DialOverrides, GrpcPeers};
 use crate::transport::wire;
 use members::Members;
 use pagination::Paginator;
@@ -39,6 +40,7 @@ use support::{Diagnostics, Support};
 pub struct Admin {
     handler: Handler<ClusterNode>,
     identity: ClusterIdentity,
+    peers: GrpcPeers,
     /// The configured members, from which `Init` creates the cluster.
     members: Vec<MemberNode>,
     calls: Arc<CallMetrics>,
@@ -64,6 +66,7 @@ impl Admin {
         let complete_status = Box::new(|status| status);
         Self {
             handler,
+            peers: GrpcPeers::new(identity.clone(), DialOverrides::default()),
             identity,
             members,
             calls,
@@ -74,6 +77,12 @@ impl Admin {
             started,
             complete_status,
         }
+    }
+
+    /// Reaches the other members as consensus does.
+    #[must_use]
+    pub fn with_peers(self, peers: GrpcPeers) -> Self {
+        Self { peers, ..self }
     }
 
     /// Lets the layer above add what only it knows to each status.

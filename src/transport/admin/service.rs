@@ -104,13 +104,26 @@ impl AdminService for Admin {
             .open_series
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let request = request.into_inner();
-                let command = validate::open_series(&request, self.handler.key_check()).map_err(Failure::from)?;
-                let about = ("series", request.series_code);
-                let receipt = self.execute(command, &Outcome::SeriesOpened, about, within).await?;
+                let receipt = self.open_with_current_key(request.get_ref(), within).await?;
                 Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
             })
             .await
+    }
+
+    async fn get_serial_keys(
+        &self,
+        request: Request<admin::GetSerialKeysRequest>,
+    ) -> Result<Response<admin::GetSerialKeysResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        self.calls.get_serial_keys.count(async { Ok(Response::new(self.serial_keys(within).await?)) }).await
+    }
+
+    async fn rotate_serial_key(
+        &self,
+        request: Request<admin::RotateSerialKeyRequest>,
+    ) -> Result<Response<admin::RotateSerialKeyResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        self.calls.rotate_serial_key.count(async { Ok(Response::new(self.rotate(request.get_ref(), within).await?)) }).await
     }
 
     async fn set_policy(

@@ -57,7 +57,7 @@ pub(crate) async fn status(
         disk_low: status.disk_low,
         refuses_new_orders: status.refuses_new_orders,
         ledger_differs: status.ledger_differs().is_some(),
-        other_serial_key: !handler.series_of_other_keys().is_empty(),
+        other_serial_key: !handler.missing_keys().is_empty(),
         installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
         ..admin::GetStatusResponse::default()
     }

@@ -34,8 +34,8 @@ impl<'a> Field<'a> {
 /// Derives the ids under which payments for other systems' orders are recorded.
 ///
 /// The digest is keyed, so an attacker can neither place an order under such an id in advance and
-/// be issued stamps for the payment, nor guess an id from its digest. The key is the same on all
-/// nodes and for the life of the ledger, so a notification always maps to the same payment.
+/// be issued stamps for the payment, nor guess an id from its digest. The key is the ledger's
+/// original serial key, also after a rotation, so a notification always maps to the same payment.
 pub struct ForeignIds {
     orders: [u8; 32],
     payments: [u8; 32],

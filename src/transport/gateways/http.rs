@@ -53,6 +53,7 @@ use super::{
 };
 use crate::consensus::Consistency;
 use crate::consensus::admission::PriorityClass;
+use crate::domain::serial_code::SerialKey;
 use crate::domain::{self, Command, LedgerView};
 use crate::limits;
 use crate::planted::Bug;
@@ -66,7 +67,6 @@ struct WebhookServer<N> {
     handler: Handler<N>,
     secrets: SharedSecrets,
     midtrans_status: Option<StatusClient>,
-    foreign: ForeignIds,
     metrics: Arc<WebhookMetrics>,
 }
 
@@ -92,13 +92,12 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let foreign = ForeignIds::of(handler.key());
     let counted = Arc::clone(&metrics);
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
         .fallback(unknown_path::<N>)
-        .with_state(Arc::new(WebhookServer { handler, secrets, midtrans_status, foreign, metrics }));
+        .with_state(Arc::new(WebhookServer { handler, secrets, midtrans_status, metrics }));
     connections::serve(listener, router, connections::LIMITS, counted, stop).await;
 }
 
@@ -107,7 +106,7 @@ async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>
     if secrets.midtrans.is_empty() {
         return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file");
     }
-    let read = |body: &Bytes| midtrans::read(body, &secrets.midtrans, &port.foreign);
+    let read = |body: &Bytes, foreign: &ForeignIds| midtrans::read(body, &secrets.midtrans, foreign);
     port.handle(Source::Midtrans, body, read).await
 }
 
@@ -117,7 +116,7 @@ async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>
         return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file");
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
-    let read = |body: &Bytes| xendit::read(token, body, &secrets.xendit, &port.foreign);
+    let read = |body: &Bytes, foreign: &ForeignIds| xendit::read(token, body, &secrets.xendit, foreign);
     port.handle(Source::Xendit, body, read).await
 }
 
@@ -134,11 +133,17 @@ async fn unknown_path<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, 
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    async fn handle(&self, source: Source, body: Body, read: impl Fn(&Bytes) -> Result<Notification, Rejected>) -> Response {
+    async fn handle(
+        &self,
+        source: Source,
+        body: Body,
+        read: impl Fn(&Bytes, &ForeignIds) -> Result<Notification, Rejected>,
+    ) -> Response {
         let deadline = Instant::now() + limits::WEBHOOK_RESPONSE_TIMEOUT;
-        let response = match receive(body, deadline, read).await {
+        let key = self.handler.presumed_original_key();
+        let response = match receive(body, deadline, |body| read(body, &ForeignIds::of(key))).await {
             Ok(Notification { about, told, charge }) => {
-                self.process(told, &about, charge.as_ref(), deadline).await.about(about)
+                self.process(told, &about, charge.as_ref(), key, deadline).await.about(about)
             }
             Err(response) => response,
         };
@@ -171,11 +176,12 @@ impl<N: LedgerNode> WebhookServer<N> {
         told: ReportedStatus,
         about: &NotificationIds,
         charge: Option<&Charge>,
+        key: &SerialKey,
         deadline: Instant,
     ) -> WebhookResponse {
         // With the wrong key, this node would derive a different id and record the payment twice.
         if about.order.is_some_and(ForeignIds::may_include)
-            && let Err(failure) = self.handler.check_own_key(None, deadline.into_std()).await
+            && let Err(failure) = self.handler.check_original_key(key, deadline.into_std()).await
         {
             return WebhookResponse::from_failure(Outcome::Unavailable, failure);
         }
@@ -318,7 +324,6 @@ mod tests {
 
     use super::*;
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
-    use crate::domain::serial_code::SerialKey;
     use crate::proto::v1;
     use crate::transport::gateways::{Secret, Secrets};
     use crate::transport::ledger_node::ClusterNode;

@@ -1,111 +1,169 @@
-//! Check that this node has the ledger's serial key.
+//! Choice of the serial key for each use, by the key checks in the ledger.
 //!
-//! Before a code of a series is generated, the series' key check is compared with this node's key,
-//! because a wrong code is worse than none. Key checks are cached: one never changes once its
-//! series is opened, and all series of a ledger share one key (`OTHER_SERIAL_KEY`).
+//! A node that lacks the key fails with `SERIAL_KEY_MISMATCH`, because a wrong code, verdict or id
+//! is worse than none. Key checks are cached: that of a series never changes, and the ledger's list
+//! only grows.
 
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use super::Handler;
 use crate::consensus::Consistency;
-use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode};
+use crate::domain::serial_code::SerialKey;
+use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode, serial_keys};
 use crate::limits;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 
+/// The key checks that this process has read from the ledger.
+#[derive(Default)]
+pub(super) struct KnownKeys {
+    /// Holds only opened series, so its size is bounded by what operators open.
+    series: BTreeMap<SeriesCode, KeyCheck>,
+    /// The original key first.
+    ledger: Vec<KeyCheck>,
+    /// A linearizable read has returned `ledger`. A rotation needs every member to hold its key, so
+    /// this process holds every key that is added later.
+    is_confirmed: bool,
+}
+
 impl<N: LedgerNode> Handler<N> {
-    /// Returns the cached key check of this series, or else of the first cached series, since all
-    /// share one key. Returns `None` if the cache is empty.
-    fn cached_key_check(&self, series: Option<SeriesCode>) -> Option<(SeriesCode, KeyCheck)> {
-        let known = self.inner.key_checks.read();
-        let met = series.and_then(|series| known.get_key_value(&series)).or_else(|| known.first_key_value());
-        met.map(|(series, key_check)| (*series, *key_check))
+    /// Caches the ledger's keys, as a read of that `consistency` returned them.
+    pub(in crate::transport) fn cache_ledger_keys(&self, keys: &[KeyCheck], consistency: Consistency) {
+        let mut known = self.inner.known_keys.write();
+        known.is_confirmed |= consistency == Consistency::Linearizable && !keys.is_empty();
+        if keys.len() > known.ledger.len() {
+            known.ledger = keys.to_vec();
+        }
     }
 
-    /// Caches a series' key check, which never changes, and compares it with this node's.
+    /// Caches a series' key check, and returns that key.
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
-    pub(in crate::transport) fn cache_key_check(&self, series: &Series) -> Result<(), Failure> {
-        self.inner.key_checks.write().insert(series.code, series.key_check);
-        self.compare_key(series.code, series.key_check)
+    pub(in crate::transport) fn cache_key_check(&self, series: &Series) -> Result<&SerialKey, Failure> {
+        self.inner.known_keys.write().series.insert(series.code, series.key_check);
+        self.held_key(series.code, series.key_check)
     }
 
-    /// Returns the cached series that were opened with a different key from this node's.
+    /// Returns the cached series whose key this node lacks.
     #[must_use]
     pub fn series_of_other_keys(&self) -> Vec<SeriesCode> {
-        let key_checks = self.inner.key_checks.read();
-        let mut others: Vec<_> =
-            key_checks.iter().filter(|(_, key)| **key != self.inner.key_check).map(|(code, _)| *code).collect();
-        others.sort_unstable();
-        others
+        let known = self.inner.known_keys.read();
+        known.series.iter().filter(|(_, check)| !self.inner.keys.holds(**check)).map(|(code, _)| *code).collect()
     }
 
-    /// # Errors
-    /// `SERIAL_KEY_MISMATCH` if this node would generate different codes for the series than the
-    /// node that opened it.
-    pub(in crate::transport) async fn check_key(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
-        match self.cached_key_check(Some(series)) {
-            Some((series, key_check)) => self.compare_key(series, key_check),
-            None => self.look_up_and_check_key(series, deadline).await,
-        }
+    /// Returns the cached keys of the ledger that this node lacks.
+    #[must_use]
+    pub fn missing_keys(&self) -> Vec<KeyCheck> {
+        self.inner.keys.missing(&self.inner.known_keys.read().ledger)
     }
 
-    fn compare_key(&self, series: SeriesCode, key_check: KeyCheck) -> Result<(), Failure> {
-        if key_check == self.inner.key_check {
-            return Ok(());
-        }
-        let message = format!("series {series} was opened with another key, not this node's");
-        Err(Failure::new(Reason::SerialKeyMismatch, message).about("series", series.to_string()))
+    fn cached_key_check(&self, series: SeriesCode) -> Option<KeyCheck> {
+        self.inner.known_keys.read().series.get(&series).copied()
     }
 
-    /// Uses a linearizable read, because a forwarded command is answered before this node has
-    /// applied it, and the series may be just as recent.
-    async fn look_up_and_check_key(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
-        let within = deadline.saturating_duration_since(Instant::now());
-        let looked_up = self.read(Consistency::Linearizable, within, move |view| view.series(series)).await;
-        // The command was executed, so any failure here is an unknown outcome for the client.
-        let (_, found) = looked_up.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))?;
-        let found =
-            found.ok_or_else(|| Failure::new(Reason::OutcomeUnknown, format!("series {series} is not known on this node")))?;
-        self.cache_key_check(&found)
+    fn held_key(&self, series: SeriesCode, check: KeyCheck) -> Result<&SerialKey, Failure> {
+        self.inner.keys.get(check).ok_or_else(|| {
+            let message = format!("series {series} was opened with another key, {}, which this node lacks", hex::encode(check));
+            Failure::new(Reason::SerialKeyMismatch, message).about("series", series.to_string())
+        })
     }
 
-    /// Checks that this node has the ledger's key, before it judges a code or derives an id from
-    /// the key alone. `series` is the series in question, if there is one.
+    /// Returns the key of a series that exists.
     ///
-    /// The ledger is read only while the cache is empty, and `meet_all_series` fills the cache from
-    /// the local replica. So made-up codes cause no work: neither a quorum round nor a read.
+    /// # Errors
+    /// `SERIAL_KEY_MISMATCH`, or `OUTCOME_UNKNOWN` if the series cannot be read.
+    pub(in crate::transport) async fn key_of_series(
+        &self,
+        series: SeriesCode,
+        deadline: Instant,
+    ) -> Result<&SerialKey, Failure> {
+        if let Some(check) = self.cached_key_check(series) {
+            return self.held_key(series, check);
+        }
+        // A forwarded command is answered before this node has applied it, and the series may be
+        // just as recent. Only then is a quorum needed.
+        for consistency in [Consistency::Stale, Consistency::Linearizable] {
+            let within = deadline.saturating_duration_since(Instant::now());
+            let looked_up = self.read(consistency, within, move |view| view.series(series)).await;
+            // The command was executed, so any failure here is an unknown outcome for the client.
+            if let (_, Some(found)) = looked_up.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))? {
+                return self.cache_key_check(&found);
+            }
+        }
+        Err(Failure::new(Reason::OutcomeUnknown, format!("series {series} is not known on this node")))
+    }
+
+    async fn confirm_ledger_keys(&self, deadline: Instant) -> Result<(), Failure> {
+        let within = deadline.saturating_duration_since(Instant::now());
+        let (_, keys) = self.read(Consistency::Linearizable, within, serial_keys::of_ledger).await?;
+        self.cache_ledger_keys(&keys, Consistency::Linearizable);
+        Ok(())
+    }
+
+    /// Checks that this node holds every key of the ledger, before it calls a code of `series`
+    /// forged.
+    ///
+    /// A series that is not cached may have a key that this replica has not heard of, so the first
+    /// such code needs a quorum. After that, made-up codes cause no read.
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
-    pub(in crate::transport) async fn check_own_key(
-        &self,
-        series: Option<SeriesCode>,
-        deadline: Instant,
-    ) -> Result<(), Failure> {
-        if let Some((series, key_check)) = self.cached_key_check(series) {
-            return self.compare_key(series, key_check);
+    pub(in crate::transport) async fn check_all_keys(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
+        let is_confirmed = self.inner.known_keys.read().is_confirmed;
+        match self.cached_key_check(series) {
+            Some(check) => _ = self.held_key(series, check)?,
+            None if is_confirmed => {}
+            None => self.confirm_ledger_keys(deadline).await?,
         }
-        let within = deadline.saturating_duration_since(Instant::now());
-        let (_, first) = self.read(Consistency::Linearizable, within, |view| view.first_series()).await?;
-        // Without a series, no code has ever been issued.
-        first.map_or(Ok(()), |first| self.cache_key_check(&first))
+        self.missing_keys().first().map_or(Ok(()), |missing| Err(lacks(*missing)))
+    }
+
+    /// Returns the ledger's original key if it is cached and held, and otherwise a guess.
+    /// [`Self::check_original_key`] must pass before anything that derives from it is used.
+    pub(in crate::transport) fn presumed_original_key(&self) -> &SerialKey {
+        let original = self.inner.known_keys.read().ledger.first().copied();
+        original.and_then(|check| self.inner.keys.get(check)).unwrap_or(self.inner.keys.first())
+    }
+
+    /// # Errors
+    /// `SERIAL_KEY_MISMATCH` unless `key` is the ledger's original key, or the error of the read.
+    pub(in crate::transport) async fn check_original_key(&self, key: &SerialKey, deadline: Instant) -> Result<(), Failure> {
+        let original = || self.inner.known_keys.read().ledger.first().copied();
+        if original().is_none() {
+            self.confirm_ledger_keys(deadline).await?;
+        }
+        let message = match original() {
+            Some(original) if original == key.key_check() => return Ok(()),
+            Some(original) if !self.inner.keys.holds(original) => return Err(lacks(original)),
+            Some(_) => "this node has only now learnt the ledger's original serial key",
+            // The first series will be opened with the only key.
+            None if self.inner.keys.keys().count() == 1 => return Ok(()),
+            None => "this node holds several serial keys, and no series shows yet which is the original one",
+        };
+        Err(Failure::new(Reason::SerialKeyMismatch, message))
     }
 }
 
+fn lacks(check: KeyCheck) -> Failure {
+    Failure::new(Reason::SerialKeyMismatch, format!("this node lacks the ledger's serial key {}", hex::encode(check)))
+}
+
 impl Handler<ClusterNode> {
-    /// Caches the key check of every series in this replica, so that a key mismatch is known before
-    /// the first code is requested.
+    /// Caches every key check in this replica, so that a missing key is known before the first code
+    /// is requested.
     ///
     /// # Errors
     /// The ledger could not be read.
     pub async fn meet_all_series(&self) -> Result<(), Failure> {
-        let (_, all) = self.read(Consistency::Stale, limits::SERIAL_KEY_INTERVAL, |view| view.all_series()).await?;
-        for series in all {
-            // A mismatch stays in the cache, and `series_of_other_keys` reports it.
-            let _ = self.cache_key_check(&series);
-        }
+        let (_, (all, keys)) = self
+            .read(Consistency::Stale, limits::SERIAL_KEY_INTERVAL, |view| {
+                Ok((view.all_series()?, serial_keys::of_ledger(view)?))
+            })
+            .await?;
+        self.inner.known_keys.write().series.extend(all.iter().map(|series| (series.code, series.key_check)));
+        self.cache_ledger_keys(&keys, Consistency::Stale);
         Ok(())
     }
 }

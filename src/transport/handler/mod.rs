@@ -6,7 +6,6 @@
 mod key_check;
 pub mod read_pool;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,7 +14,8 @@ use parking_lot::RwLock;
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
 use crate::domain::serial_code::{self, SerialKey};
-use crate::domain::{Command, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, SeriesCode, StampNumber};
+use crate::domain::serial_keys::KeyRing;
+use crate::domain::{Command, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, StampNumber};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -24,6 +24,7 @@ use crate::transport::admission::concurrency_limit::{CallKind, ConcurrencyLimite
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire::{self, validate};
+use key_check::KnownKeys;
 use read_pool::{ReadPool, ReadPoolError};
 
 /// Callback for every storage error that a call meets. The node cannot continue, and reports why.
@@ -52,13 +53,11 @@ pub struct Handler<N> {
 
 struct Inner<N> {
     node: N,
-    key: SerialKey,
-    key_check: KeyCheck,
+    keys: KeyRing,
     reads: ReadPool,
     limiter: Arc<ConcurrencyLimiter>,
     on_storage_error: OnStorageError,
-    /// Holds only opened series, so its size is bounded by what operators open.
-    key_checks: RwLock<BTreeMap<SeriesCode, KeyCheck>>,
+    known_keys: RwLock<KnownKeys>,
 }
 
 impl<N> Clone for Handler<N> {
@@ -71,10 +70,15 @@ impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// The read threads could not be spawned.
     pub fn start(node: N, key: SerialKey, on_storage_error: OnStorageError) -> std::io::Result<Self> {
-        let key_check = key.key_check();
+        Self::start_with_keys(node, KeyRing::new(key), on_storage_error)
+    }
+
+    /// # Errors
+    /// The read threads could not be spawned.
+    pub fn start_with_keys(node: N, keys: KeyRing, on_storage_error: OnStorageError) -> std::io::Result<Self> {
         let reads = ReadPool::start()?;
-        let (limiter, key_checks) = (Arc::default(), RwLock::default());
-        Ok(Self { inner: Arc::new(Inner { node, key, key_check, reads, limiter, on_storage_error, key_checks }) })
+        let (limiter, known_keys) = (Arc::default(), RwLock::default());
+        Ok(Self { inner: Arc::new(Inner { node, keys, reads, limiter, on_storage_error, known_keys }) })
     }
 
     pub(super) fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
@@ -86,15 +90,15 @@ impl<N: LedgerNode> Handler<N> {
         &self.inner.node
     }
 
-    /// Returns the key check of this node's serial key.
+    /// Returns the key check of this node's first serial key.
     #[must_use]
     pub fn key_check(&self) -> KeyCheck {
-        self.inner.key_check
+        self.inner.keys.first().key_check()
     }
 
     #[must_use]
-    pub(super) fn key(&self) -> &SerialKey {
-        &self.inner.key
+    pub(super) fn keys(&self) -> &KeyRing {
+        &self.inner.keys
     }
 
     /// Proposes commands and waits for the ledger's replies.
@@ -232,12 +236,12 @@ impl<N: LedgerNode> Handler<N> {
             }
             Outcome::DocumentStamped { series, number } => {
                 // The command took effect, even if the code cannot be returned.
-                self.check_key(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
+                let key = self.key_of_series(series, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
                 Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
                     receipt: Some(receipt),
                     series_code: series.to_string(),
                     number: number.get(),
-                    code: serial_code::encode(&self.inner.key, series, number).as_str().to_owned(),
+                    code: serial_code::encode(key, series, number).as_str().to_owned(),
                 }))
             }
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
@@ -245,6 +249,7 @@ impl<N: LedgerNode> Handler<N> {
             | Outcome::OrdersExpired { .. }
             | Outcome::RestoreRecorded
             | Outcome::SerialsSkipped(_)
+            | Outcome::SerialKeyRotated
             | Outcome::RefundSettled
             | Outcome::PolicySet => Err(unexpected_reply()),
         }
@@ -261,14 +266,14 @@ impl<N: LedgerNode> Handler<N> {
         if quantity > budget.0 {
             return Ok(wire::serial_range(range, Vec::new()));
         }
-        self.check_key(range.series, deadline).await?;
+        let key = self.key_of_series(range.series, deadline).await?;
         let mut codes = Vec::with_capacity(quantity as usize);
         for number in range.numbers() {
             let number = StampNumber::new(number).map_err(|error| {
                 let cause = format!("serial number {error}");
                 self.stop_for(StorageError::Corrupt { what: format!("range of series {}", range.series), cause })
             })?;
-            codes.push(serial_code::encode(&self.inner.key, range.series, number).as_str().to_owned());
+            codes.push(serial_code::encode(key, range.series, number).as_str().to_owned());
             budget.0 -= 1;
             if budget.0.is_multiple_of(limits::CODES_PER_YIELD) {
                 tokio::task::yield_now().await;

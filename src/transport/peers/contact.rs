@@ -14,6 +14,7 @@ use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity, IS_THIS_NODE};
 use super::repeats::Repeats;
 use crate::consensus::LinkError;
+use crate::domain::KeyCheck;
 use crate::limits;
 use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, admit_response};
 use crate::storage::data_dir::NodeIdentity;
@@ -55,7 +56,7 @@ pub async fn request_admission(
     token: &JoinToken,
     joiner: [u8; 16],
     at: &AdvertisedAddresses,
-    serial_key_check: &[u8],
+    serial_key_checks: &[KeyCheck],
 ) -> Result<Admitted, JoinRefusal> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
@@ -64,7 +65,7 @@ pub async fn request_admission(
         peer_address: at.peer.clone(),
         client_address: at.client.clone(),
         cluster_id: token.cluster_id.clone(),
-        serial_key_check: serial_key_check.to_vec().into(),
+        serial_key_checks: serial_key_checks.iter().map(|check| check.to_vec().into()).collect(),
         supported_level: crate::storage::data_dir::supported_level().0,
     };
     let mut repeats = Repeats::default();

@@ -51,7 +51,9 @@ impl Cause {
             Self::NoCluster => {
                 "start that node on its own data directory; if its disk is lost, replace it with `stampede member replace`"
             }
-            Self::SerialKey => "restart the node that differs with the same serials.key_file as the others",
+            Self::SerialKey => {
+                "restart the node that differs with the same serials.key_file and serials.more_key_files as the others"
+            }
             Self::Network => "check the address, and the network and any proxy on the way to it",
         }
     }

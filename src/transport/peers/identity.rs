@@ -36,8 +36,8 @@ pub struct ClusterIdentity {
     banned: watch::Sender<Option<Ban>>,
     /// Refusals that were logged. Peers retry many times a second, so repeats are skipped.
     logged: Arc<Mutex<Repeats>>,
-    /// Check value of this node's serial key, or empty if it is unknown.
-    pub(crate) serial_key_check: bytes::Bytes,
+    /// Check values of this node's serial keys, or empty if they are unknown.
+    pub(crate) serial_key_checks: Arc<[bytes::Bytes]>,
 }
 
 /// Permanent rejection by another member, which this node cannot repair by itself.
@@ -111,7 +111,7 @@ impl ClusterIdentity {
             addresses: Arc::default(),
             banned: watch::Sender::new(None),
             logged: Arc::default(),
-            serial_key_check: bytes::Bytes::new(),
+            serial_key_checks: Arc::default(),
         }
     }
 
@@ -124,13 +124,20 @@ impl ClusterIdentity {
 
     /// Lets `init` and joins compare serial keys.
     #[must_use]
-    pub fn with_serial_key(self, check: KeyCheck) -> Self {
-        Self { serial_key_check: check.to_vec().into(), ..self }
+    pub fn with_serial_keys(self, checks: &[KeyCheck]) -> Self {
+        Self { serial_key_checks: checks.iter().map(|check| check.to_vec().into()).collect(), ..self }
     }
 
-    /// Whether a peer's check value shows another serial key. Release 0.1.0 sends none.
-    pub(crate) fn has_other_serial_key(&self, check: &[u8]) -> bool {
-        !check.is_empty() && !self.serial_key_check.is_empty() && self.serial_key_check != check
+    /// Whether a peer with these check values lacks one of this node's serial keys. Release 0.1.0
+    /// sends none.
+    pub(crate) fn peer_lacks_a_serial_key(&self, checks: &[bytes::Bytes]) -> bool {
+        !checks.is_empty() && self.serial_key_checks.iter().any(|ours| !checks.contains(ours))
+    }
+
+    /// Whether a peer has none of this node's serial keys. Having only some is normal while a new
+    /// key is rolled out.
+    pub(super) fn peer_has_other_serial_keys(&self, checks: &[bytes::Bytes]) -> bool {
+        self.peer_lacks_a_serial_key(checks) && !self.serial_key_checks.iter().any(|ours| checks.contains(ours))
     }
 
     /// Completes when a member reports that this node can never take part again.

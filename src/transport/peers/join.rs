@@ -64,11 +64,11 @@ async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u6
         let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
         return Err(Failure::new(Reason::AlreadyInitialized, message));
     }
-    if identity.has_other_serial_key(&response.serial_key_check) {
+    if identity.peer_lacks_a_serial_key(&response.serial_key_checks) {
         let me = identity.data().identity().node_id;
         let message = format!(
             "member {node_id} at {peer_address} has a different serial key from member {me}: give every node the same \
-             serials.key_file, and restart those that had another"
+             serials.key_file and serials.more_key_files, and restart those that had others"
         );
         return Err(Failure::new(Reason::MembersInvalid, message));
     }

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::fault::{Cause, Fault};
 use super::identity::NOT_CONFIGURED;
 use super::{ClusterIdentity, GrpcPeerLink};
+use crate::domain::KeyCheck;
 use crate::limits;
 use crate::proto::raft::IdentifyResponse;
 
@@ -49,10 +50,23 @@ impl PeerProbe {
         }
     }
 
+    /// Asks the peer which serial keys it holds.
+    ///
+    /// # Errors
+    /// Says why that is not known.
+    pub(in crate::transport) async fn serial_keys(&self, within: Duration) -> Result<Vec<KeyCheck>, String> {
+        let peer = self.link.identify_or_fault(within).await.map_err(|fault| fault.to_string())?;
+        if let Some(fault) = self.fault_in(&peer).filter(|fault| fault.cause != Cause::SerialKey) {
+            return Err(fault.to_string());
+        }
+        let checks: Vec<_> = peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect();
+        if checks.is_empty() { Err("its version does not report them".to_owned()) } else { Ok(checks) }
+    }
+
     fn fault_in(&self, peer: &IdentifyResponse) -> Option<Fault> {
         let IdentifyResponse { cluster_id, cluster_name, .. } = peer;
         if *cluster_id == self.identity.data().identity().cluster_id {
-            let differs = self.identity.has_other_serial_key(&peer.serial_key_check);
+            let differs = self.identity.peer_has_other_serial_keys(&peer.serial_key_checks);
             return differs.then(|| Fault::new(Cause::SerialKey, "the two have different serial keys"));
         }
         self.link.reconnect();

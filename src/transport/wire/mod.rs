@@ -8,8 +8,8 @@ pub mod filters;
 pub mod validate;
 
 use crate::domain::{
-    Command, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason, Rupiah,
-    SerialGap, SerialRange, Series, Stamping, Totals,
+    Command, KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund,
+    RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
 };
 use crate::proto::{admin, v1};
 
@@ -223,6 +223,11 @@ pub fn totals(totals: &Totals) -> admin::Totals {
     }
 }
 
+#[must_use]
+pub fn key_rotation(from: KeyCheck, to: KeyCheck) -> admin::SerialKeyRotation {
+    admin::SerialKeyRotation { from_key_check: hex::encode(from), to_key_check: hex::encode(to) }
+}
+
 /// Converts a command as it is stored in the log.
 #[must_use]
 pub fn logged_command(command: &Command) -> admin::logged_command::Command {
@@ -273,5 +278,6 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::SkipSerials { series, floor } => {
             Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
         }
+        Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
     }
 }

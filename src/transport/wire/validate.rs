@@ -172,7 +172,13 @@ pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Fai
     parsed.map_err(|bad| bad.under(&format!("commands[{index}].{name}.")))
 }
 
-/// `key_check` identifies this node's serial key.
+/// The error does not repeat the text, which may be a key.
+pub fn key_check(text: &str) -> Result<KeyCheck, BadField> {
+    hex::FromHex::from_hex(text)
+        .map_err(|_| BadField { field: "key_check", limit: Limit::Text("must be 16 hexadecimal digits") })
+}
+
+/// `key_check` identifies the serial key of the series.
 pub fn open_series(request: &admin::OpenSeriesRequest, key_check: KeyCheck) -> Result<Command, BadField> {
     let code = SeriesCode::new(&request.series_code).field("series_code")?;
     let first_number = StampNumber::new(request.first_number).field("first_number")?;

@@ -34,7 +34,10 @@ fn certificate(ca: &Ca, host: &str) -> Arc<ServerConfig> {
     let key = KeyPair::generate().unwrap();
     let signed = CertificateParams::new([host.to_owned()]).unwrap().signed_by(&key, ca).unwrap();
     let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-    Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(vec![signed.der().clone()], key).unwrap())
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a mock does not need")]
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    Arc::new(builder.with_no_client_auth().with_single_cert(vec![signed.der().clone()], key).unwrap())
 }
 
 struct MockState {

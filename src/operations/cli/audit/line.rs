@@ -146,6 +146,9 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "restored_at_ms": at_ms,
         }),
         Command::SkipSerials { series, floor } => json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor}),
+        Command::RotateSerialKey { from, to } => {
+            json!({"command": "ROTATE_SERIAL_KEY", "from_key_check": hex::encode(from), "to_key_check": hex::encode(to)})
+        }
     });
     if let Command::OpenSeries(terms) = command {
         fields.extend(terms.floor().map(|floor| ("floor".to_owned(), json!(floor))));
@@ -176,6 +179,7 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
         Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),
         Outcome::SerialsSkipped(gap) => ("SERIALS_SKIPPED", json!({"first_number": gap.first, "end_number": gap.end})),
+        Outcome::SerialKeyRotated => ("SERIAL_KEY_ROTATED", json!({})),
         Outcome::Refused(refusal) => {
             let field = refusal.field().map_or(json!({}), |field| json!({"differing_field": field}));
             (refusal.reason(), field)

@@ -9,6 +9,7 @@ use super::super::Global;
 use super::super::exit::{Code, Failure};
 use super::super::output::{self, Record};
 use super::{Steps, TargetArg, WorkDirArg};
+use crate::domain::serial_keys;
 use crate::operations::backup::catalog::{self, StoredFiles};
 use crate::operations::backup::manifest::Backup;
 use crate::operations::backup::target::Target;
@@ -27,9 +28,9 @@ pub(in crate::operations::cli) struct VerifyArgs {
     /// Require that the backup is of the cluster with this id
     #[arg(long, value_name = "ID")]
     cluster_id: Option<String>,
-    /// Require that this file holds the backup's serial key
+    /// Require that these files hold all serial keys of the backup and its archive; may be repeated
     #[arg(long, value_name = "FILE")]
-    key_file: Option<PathBuf>,
+    key_file: Vec<PathBuf>,
     /// Verify the backup alone, without the archived audit records that follow it
     #[arg(long)]
     no_archive: bool,
@@ -49,6 +50,7 @@ pub(super) fn describe(backup: &Backup) -> Record {
         ("digest", json!(manifest.state.digest)),
         ("audit_head", json!(manifest.state.audit_head)),
         ("key_check", json!(manifest.key_check)),
+        ("later_key_checks", json!(manifest.later_key_checks)),
         ("files", json!(manifest.files.len())),
         ("size_bytes", json!(manifest.size_bytes())),
     ]
@@ -80,13 +82,17 @@ pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failur
 pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Failure> {
     let target = Target::open(&args.at.target)?;
     let backup = catalog::find(&target, args.id.as_deref()).await?;
-    check_expectations(&backup, args)?;
+    check_cluster(&backup, args.cluster_id.as_deref())?;
+    check_keys(&args.key_file, &backup, backup.manifest.key_checks())?;
     let steps = Steps::default();
     let mut replay = verify::verify(&target, &backup, &args.work.path(), &steps).await?;
     if !args.no_archive {
         archive::follow(&target, &backup, &mut replay, &steps).await?;
     }
     drop(steps);
+    // The archive may contain later rotations.
+    let Ok(keys) = serial_keys::of_ledger(replay.ledger());
+    check_keys(&args.key_file, &backup, keys.iter().map(hex::encode))?;
     let mut record = describe(&backup);
     record.extend([
         ("verified_through", json!(replay.meta().applied.map(|applied| applied.index))),
@@ -104,18 +110,16 @@ pub(super) fn check_cluster(Backup { id, manifest }: &Backup, wanted: Option<&st
     Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"))
 }
 
-fn check_expectations(backup: &Backup, args: &VerifyArgs) -> Result<(), Failure> {
-    let Backup { id, manifest } = backup;
-    check_cluster(backup, args.cluster_id.as_deref())?;
-    let Some(path) = &args.key_file else { return Ok(()) };
-    let file = serial_key::read(path).map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
-    if hex::encode(file.key.key_check()) == manifest.key_check {
+/// Checks that `files`, if there are any, hold the keys with the `needed` check values.
+fn check_keys(files: &[PathBuf], backup: &Backup, needed: impl Iterator<Item = String>) -> Result<(), Failure> {
+    let read = |path: &PathBuf| serial_key::read_named("--key-file", path).map(|file| hex::encode(file.key.key_check()));
+    let held: Result<Vec<_>, _> = files.iter().map(read).collect();
+    let held = held.map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
+    let missing: Vec<_> = needed.filter(|check| !held.contains(check)).collect();
+    if files.is_empty() || missing.is_empty() {
         return Ok(());
     }
-    let message = format!("{} does not hold the serial key of backup {id}", path.display());
-    Err(Failure::new(
-        Code::VerificationFailed,
-        message,
-        "keep a copy of the nodes' serials.key_file: no code verifies without it",
-    ))
+    let message = format!("--key-file does not hold the serial key {} of backup {}", missing.join(", "), backup.id);
+    let next = "pass one --key-file for each key of the nodes, and keep a copy of all: no code verifies without its key";
+    Err(Failure::new(Code::VerificationFailed, message, next))
 }

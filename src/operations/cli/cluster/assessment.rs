@@ -82,7 +82,7 @@ fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -
             format!("keep its data, and replace it with `stampede member replace {id}`"),
         ),
         status if status.other_serial_key => {
-            ("has a different serials.key_file from the cluster", Cause::SerialKey.next_step().to_owned())
+            ("lacks one of the cluster's serial keys", Cause::SerialKey.next_step().to_owned())
         }
         // The node exits when its disk is full.
         status if status.disk_low => ("is low on disk space", "free space on its disk, or enlarge it".to_owned()),
@@ -246,7 +246,7 @@ mod tests {
         for (third, next) in [
             (GetStatusResponse { draining: true, ..node(true) }, "stampede undrain 3"),
             (GetStatusResponse { disk_low: true, ..node(true) }, "free space"),
-            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serials.key_file"),
+            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serial keys"),
             (GetStatusResponse { problems, ..node(false) }, "DNS"),
         ] {
             let failure = assess(&numbered(&[node(true), node(true), third]), 3).unwrap_err();

@@ -177,6 +177,9 @@ fn describe(event: &Event) -> (&'static str, Value) {
         Event::HistoryRestored(restore) => {
             ("history_restored", json!({"old_cluster_id": restore.old_cluster_id, "restored_at_ms": restore.restored_at_ms}))
         }
+        Event::SerialKeyRotated(rotation) => {
+            ("serial_key_rotated", json!({"from_key_check": rotation.from_key_check, "to_key_check": rotation.to_key_check}))
+        }
         Event::SerialsSkipped(skipped) => {
             let gap = skipped.gap.unwrap_or_default();
             (

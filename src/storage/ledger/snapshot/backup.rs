@@ -16,7 +16,7 @@ use super::super::view::{self, ReadSource as _};
 use super::super::worker::Job;
 use super::super::{RocksLedger, generation, history, scan};
 use super::{hash_file, validate_manifest};
-use crate::domain::{KeyCheck, LedgerTime};
+use crate::domain::{KeyCheck, LedgerTime, serial_keys};
 use crate::limits;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, decode_meta};
@@ -30,8 +30,8 @@ use crate::storage::{LedgerMeta, StateDigest, StorageError};
 pub struct LedgerSummary {
     pub meta: LedgerMeta,
     pub ledger_time: LedgerTime,
-    /// `None` until a series is opened.
-    pub key_check: Option<KeyCheck>,
+    /// The ledger's serial keys, the original first. Empty until a series is opened.
+    pub key_checks: Vec<KeyCheck>,
 }
 
 /// Name, inode, size and modification time. A name alone may recur in another generation.
@@ -144,10 +144,11 @@ impl OfflineLedger {
     /// A record could not be read.
     pub fn summary(&self) -> Result<LedgerSummary, StorageError> {
         let meta = self.0.find(&keys::META)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
+        let totals = view::totals(&self.0)?;
         Ok(LedgerSummary {
             meta: decode_meta(&meta)?,
-            ledger_time: view::totals(&self.0)?.ledger_time,
-            key_check: view::all_series(&self.0)?.first().map(|series| series.key_check),
+            ledger_time: totals.ledger_time,
+            key_checks: serial_keys::of_records(&totals, view::all_series(&self.0)?.first()),
         })
     }
 

@@ -1,0 +1,281 @@
+//! Rotation of the serial key: under a running cluster, with keys missing, and across a restore.
+
+use std::fs;
+use std::process::Output;
+
+use serde_json::{Value, json};
+use stampede::domain::serial_code::{self, SerialKey};
+use stampede::domain::{SeriesCode, StampNumber};
+
+use super::restored::{NewCluster, code_of, serial_status, sold};
+use super::{Folder, assert_refused, id_of, one_node};
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
+
+/// A key repeats one byte. This one is the harness's.
+const OLD: u8 = 7;
+const NEW: u8 = 0xa8;
+
+fn check(key: u8) -> String {
+    hex::encode(SerialKey::from_bytes([key; 32]).key_check())
+}
+
+fn secret(key: u8) -> String {
+    hex::encode([key; 32])
+}
+
+fn key_file(cluster: &Cluster, key: u8) -> String {
+    let path = cluster.path(&format!("{key}.key"));
+    fs::write(&path, secret(key)).unwrap();
+    path.to_str().unwrap().to_owned()
+}
+
+/// Returns the settings of a node that holds `keys`, in this order.
+fn holding(cluster: &Cluster, keys: &[u8]) -> [String; 2] {
+    let files: Vec<_> = keys.iter().map(|key| key_file(cluster, *key)).collect();
+    [format!("serials.key_file={}", files[0]), format!("serials.more_key_files={}", files[1..].join(","))]
+}
+
+fn start(cluster: &mut Cluster, node: u64, keys: &[u8]) {
+    let [first, more] = holding(cluster, keys);
+    cluster.start_with(node, &[&first, &more]);
+    cluster.until_started(node);
+}
+
+fn restart(cluster: &mut Cluster, node: u64, keys: &[u8]) {
+    cluster.kill(node);
+    start(cluster, node, keys);
+    until("the node has caught up with a leader", || cluster.leader().is_some() && cluster.same_digest());
+}
+
+fn rotate(cluster: &Cluster, key: u8) -> Output {
+    cluster.stampede(&["serial-key", "rotate", &check(key)])
+}
+
+/// Returns an order that has only the code of the series' first stamp, made with `key`.
+fn made_with(key: u8, series: &str) -> Value {
+    let (series, number) = (SeriesCode::new(series).unwrap(), StampNumber::new(0).unwrap());
+    json!({"codes": [serial_code::encode(&SerialKey::from_bytes([key; 32]), series, number).to_string()]})
+}
+
+fn verify_at(cluster: &Cluster, node: u64, order: &Value) -> Output {
+    cluster.stampede(&["stamp", "verify", code_of(order), "--server", &cluster.client_address(node), "-o", "json"])
+}
+
+/// Waits for `problem`, because the last attempt of a command may end in a timeout instead.
+fn until_fails_with(cluster: &Cluster, args: &[&str], problem: &str) {
+    until(problem, || {
+        let output = cluster.stampede(&[args, &["--timeout", "1s"]].concat());
+        assert!(![Some(0), Some(12)].contains(&output.status.code()), "{output:?}");
+        String::from_utf8_lossy(&output.stderr).contains(problem)
+    });
+}
+
+/// Returns the arguments that send one node a notification of a payment for another system.
+fn foreign_notice(cluster: &Cluster, node: u64) -> Vec<String> {
+    let body = json!({"id": "inv-1", "external_id": "of-another-system", "status": "PAID", "amount": 10_000}).to_string();
+    let (file, headers) = (cluster.path("notice.jsonl"), json!({"x-callback-token": XENDIT_TOKEN}));
+    fs::write(&file, json!({"gateway": "xendit", "headers": headers, "body": body}).to_string()).unwrap();
+    ["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(node)].map(str::to_owned).into()
+}
+
+fn notify(cluster: &Cluster, node: u64) -> Value {
+    let args = foreign_notice(cluster, node);
+    cluster.json(None, &args.iter().map(String::as_str).collect::<Vec<_>>())[0]["outcome"].clone()
+}
+
+fn until_notice_is_refused(cluster: &Cluster, node: u64, problem: &str) {
+    until_fails_with(cluster, &foreign_notice(cluster, node).iter().map(String::as_str).collect::<Vec<_>>(), problem);
+}
+
+fn until_not_ready(cluster: &Cluster, node: u64, key: u8) {
+    let problem = format!("lack the ledger's key {}", check(key));
+    until(&problem, || cluster.http(node, "/readyz").is_some_and(|(code, page)| code == 503 && page.contains(&problem)));
+}
+
+/// Returns a cluster of one node that has sold from `CPN`, rotated its key and sold from `NEW`, and
+/// the two orders. `before` runs before the rotation.
+fn rotated(before: impl FnOnce(&Cluster)) -> (Cluster, [Value; 2]) {
+    let mut cluster = one_node();
+    let old = sold(&cluster, "CPN");
+    assert_eq!(notify(&cluster, 1), "refund_due");
+    restart(&mut cluster, 1, &[OLD, NEW]);
+    before(&cluster);
+    assert_refused(&rotate(&cluster, NEW), 0, &[]);
+    cluster.json(None, &["series", "open", "NEW", "--capacity", "10"]);
+    let new = sold(&cluster, "NEW");
+    (cluster, [old, new])
+}
+
+#[test]
+fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys() {
+    let mut cluster = Cluster::running();
+    let old = sold(&cluster, "CPN");
+    assert_eq!(notify(&cluster, 1), "refund_due");
+    restart(&mut cluster, 1, &[OLD, NEW]);
+    restart(&mut cluster, 2, &[NEW, OLD]);
+    let keys = cluster.json(None, &["serial-key", "status"]);
+    assert_eq!(
+        keys[1],
+        json!({"key_check": check(NEW), "state": "unused", "series": [], "held_by": [1, 2], "missing_on": [3]})
+    );
+    assert_refused(&rotate(&cluster, NEW), 5, &["SERIAL_KEY_MISSING", &format!("node 3 lacks serial key {}", check(NEW))]);
+    assert_refused(&cluster.stampede_at(2, &["series", "open", "MID", "--capacity", "10"]), 0, &[]);
+    cluster.kill(3);
+    assert_refused(&rotate(&cluster, NEW), 5, &["the serial keys of node 3 are not known"]);
+    start(&mut cluster, 3, &[NEW, OLD]);
+
+    for is_retry in [false, true] {
+        let rotated = cluster.json(None, &["serial-key", "rotate", &check(NEW)]);
+        assert_eq!((&rotated["from_key_check"], &rotated["replayed"]), (&json!(check(OLD)), &json!(is_retry)));
+    }
+    assert_refused(&rotate(&cluster, OLD), 5, &["SERIAL_KEY_REUSED"]);
+    assert_eq!(cluster.json(None, &["series", "open", "MID", "--capacity", "10"])["replayed"], true);
+    cluster.json(None, &["series", "open", "AAA", "--capacity", "10"]);
+    let (middle, new) = (sold(&cluster, "MID"), sold(&cluster, "AAA"));
+    assert_eq!([code_of(&middle), code_of(&new)], [code_of(&made_with(OLD, "MID")), code_of(&made_with(NEW, "AAA"))]);
+    for node in cluster.nodes() {
+        let status = |order: &Value| {
+            serde_json::from_slice::<Value>(&verify_at(&cluster, node, order).stdout).unwrap()["status"].clone()
+        };
+        assert_eq!([&old, &new].map(status), ["issued"; 2]);
+        assert_eq!([&made_with(NEW, "CPN"), &made_with(OLD, "AAA"), &made_with(9, "AAA")].map(status), ["forged"; 3]);
+        assert_eq!(cluster.json(Some(node), &["order", "get", old["order_id"].as_str().unwrap()])["codes"], old["codes"]);
+        assert_eq!(notify(&cluster, node), "replayed");
+    }
+    let keys = cluster.json(None, &["serial-key", "status"]);
+    assert_eq!((&keys[0]["state"], &keys[0]["series"]), (&json!("replaced"), &json!(["CPN", "MID"])));
+    assert_eq!((&keys[1]["state"], &keys[1]["series"]), (&json!("current"), &json!(["AAA"])));
+
+    let file = cluster.path("audit.jsonl");
+    cluster.json(None, &["audit", "export", file.to_str().unwrap()]);
+    cluster.json(None, &["audit", "verify", file.to_str().unwrap()]);
+    assert!(fs::read_to_string(&file).unwrap().contains(&format!(r#""ROTATE_SERIAL_KEY","from_key_check":"{}""#, check(OLD))));
+    let events = cluster.stampede(&["events", "--from", "0", "--limit", "6"]);
+    assert!(String::from_utf8_lossy(&events.stdout).lines().last().unwrap().contains("serial_key_rotated"), "{events:?}");
+    let mistaken = cluster.stampede(&["serial-key", "rotate", &secret(NEW)]);
+    assert_refused(&mistaken, 2, &["16 hexadecimal digits"]);
+    let printed = String::from_utf8_lossy(&mistaken.stderr).into_owned() + &cluster.log(1) + &cluster.log(2);
+    assert!(!printed.contains(&secret(NEW)));
+}
+
+#[test]
+fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
+    let mut cluster = Cluster::running();
+    let old = sold(&cluster, "CPN");
+    assert_eq!(notify(&cluster, 1), "refund_due");
+    cluster.nodes().into_iter().for_each(|node| restart(&mut cluster, node, &[OLD, NEW]));
+    assert_refused(&rotate(&cluster, NEW), 0, &[]);
+
+    restart(&mut cluster, 3, &[OLD]);
+    until_not_ready(&cluster, 3, NEW);
+    let open = ["series", "open", "NEW", "--capacity", "10"];
+    for node in [1, 3] {
+        assert_refused(&cluster.stampede_at(node, &open), 5, &["OTHER_SERIAL_KEY", "node 3 lacks serial key"]);
+    }
+    cluster.kill(3);
+    cluster.json(None, &open);
+    let new = sold(&cluster, "NEW");
+    start(&mut cluster, 3, &[OLD]);
+    let (server, id) = (cluster.client_address(3), new["order_id"].as_str().unwrap());
+    until_fails_with(&cluster, &["stamp", "verify", code_of(&new), "--server", &server], &check(NEW));
+    until_fails_with(&cluster, &["order", "get", id, "--server", &server], &check(NEW));
+    assert_refused(&verify_at(&cluster, 3, &old), 0, &[]);
+
+    restart(&mut cluster, 3, &[NEW]);
+    until_not_ready(&cluster, 3, OLD);
+    until_notice_is_refused(&cluster, 3, &check(OLD));
+    assert_eq!(cluster.json(None, &["refund", "list"]).as_array().unwrap().len(), 1);
+
+    restart(&mut cluster, 3, &[OLD, NEW]);
+    let (token, joiner) = (cluster.token(), cluster.add());
+    cluster.start_joining(joiner, &token);
+    assert_eq!(cluster.wait(joiner).code(), Some(5));
+    assert!(cluster.log(joiner).contains("lacks a serial key"), "{}", cluster.log(joiner));
+}
+
+#[test]
+fn original_key_is_not_guessed_before_the_first_series() {
+    let mut cluster = Cluster::new(1);
+    start(&mut cluster, 1, &[NEW, OLD]);
+    cluster.json(None, &["init"]);
+    assert_refused(&cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]), 5, &["holds several"]);
+    assert_refused(&rotate(&cluster, NEW), 5, &["no series yet"]);
+    until_notice_is_refused(&cluster, 1, "holds several");
+
+    cluster.kill(1);
+    let [first, more] = holding(&cluster, &[OLD, NEW, OLD]);
+    cluster.start_with(1, &[&first, &more]);
+    assert_eq!(cluster.wait(1).code(), Some(9));
+    assert!(cluster.log(1).contains("holds the same key as another key file"));
+}
+
+/// Runs a restore that needs both keys, and starts the new cluster.
+fn restore_with_both_keys(args: &[&str]) -> Cluster {
+    let mut new = NewCluster::of(1);
+    let run = |keys: &[u8]| {
+        let [first, more] = holding(&new.cluster, keys);
+        new.run(&[args, &["--set", &first, "--set", &more]].concat())
+    };
+    for (held, missing) in [(OLD, NEW), (NEW, OLD)] {
+        assert_refused(&run(&[held]), 12, &["does not hold the serial key", &check(missing)]);
+        assert!(!new.data_dir().exists());
+    }
+    assert_refused(&run(&[NEW, OLD]), 0, &[]);
+    start(&mut new.cluster, 1, &[NEW, OLD]);
+    let new = new.init();
+    assert_eq!(notify(&new, 1), "replayed");
+    new.json(None, &["series", "open", "NXT", "--capacity", "10", "--floor", "0"]);
+    assert_eq!(code_of(&sold(&new, "NXT")), code_of(&made_with(NEW, "NXT")));
+    new
+}
+
+#[test]
+fn restore_and_recover_need_every_key_and_undo_no_rotation() {
+    let (folder, mut before) = (Folder::new(), String::new());
+    let (mut old, orders) = rotated(|cluster| before = cluster.statuses()[0]["applied"].to_string());
+    assert_eq!(folder.json(&old, "create", &[])["later_key_checks"], json!([check(NEW)]));
+    let (old_file, new_file) = (key_file(&old, OLD), key_file(&old, NEW));
+    assert_refused(&folder.run(&old, "verify", &["--key-file", &old_file]), 12, &[&check(NEW)]);
+    folder.json(&old, "verify", &["--key-file", &new_file, "--key-file", &old_file]);
+    old.kill(1);
+
+    let data_dir = old.data_dir(1);
+    let table: [(&[&str], _); 3] = [
+        (&["backup", "restore", folder.arg()], ["issued", "issued"]),
+        (&["backup", "restore", folder.arg(), "--through", &before], ["issued", "gap"]),
+        (&["recover", "apply", "--from", data_dir.to_str().unwrap(), "--confirm", "test"], ["issued", "issued"]),
+    ];
+    for (args, statuses) in table {
+        let new = restore_with_both_keys(args);
+        assert_eq!(orders.each_ref().map(|order| serial_status(&new, order)), statuses, "{args:?}");
+    }
+}
+
+#[test]
+fn rotation_that_only_the_archive_has_needs_its_key() {
+    let folder = Folder::new();
+    let (mut old, orders) = rotated(|cluster| _ = folder.json(cluster, "create", &[]));
+    old.kill(1);
+    let [first, more] = holding(&old, &[OLD, NEW]);
+    old.start_with(1, &[&first, &more, &format!("backup.target={}", folder.arg()), "backup.archive_interval=1s"]);
+    old.until_leader();
+    until("all is archived", || folder.json(&old, "list", &[])[0]["archived_through"] == old.statuses()[0]["applied"]);
+    old.kill(1);
+    let backup = &folder.json(&old, "list", &[])[0];
+    let verify = [id_of(backup), "--key-file", &key_file(&old, OLD)];
+    assert_refused(&folder.run(&old, "verify", &verify), 12, &[&check(NEW)]);
+    folder.json(&old, "verify", &[&verify[..], &["--no-archive"]].concat());
+
+    let mut new = NewCluster::of(1);
+    let restore = ["backup", "restore", folder.arg(), id_of(backup)];
+    assert_refused(&new.run(&restore), 12, &["does not hold the serial key", &check(NEW)]);
+    assert!(!new.data_dir().exists());
+
+    // Without the archive nothing shows the rotation, and the series is reopened with the old key.
+    new.json(&[&restore[..], &["--no-archive"]].concat());
+    start(&mut new.cluster, 1, &[OLD, NEW]);
+    let new = new.init();
+    assert_eq!(serial_status(&new, &orders[1]), "gap");
+    new.json(None, &["series", "open", "NEW", "--capacity", "10", "--floor", "2"]);
+    assert_eq!(serial_status(&new, &orders[1]), "gap");
+}
