@@ -4,7 +4,7 @@ use super::caller::Caller;
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::policy::PolicyTerms;
-use super::series::SeriesTerms;
+use super::series::{KeyCheck, SeriesTerms};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Command {
@@ -56,6 +56,11 @@ pub enum Command {
         series: SeriesCode,
         floor: u64,
     },
+    /// Replaces the serial key of new series.
+    RotateSerialKey {
+        from: KeyCheck,
+        to: KeyCheck,
+    },
     /// A command together with its authenticated caller, whose rights the ledger checks.
     Attributed(Box<(Caller, Self)>),
 }
@@ -84,7 +89,7 @@ impl Command {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
-            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::Attributed(_) => FeatureLevel::ONE,
+            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::RotateSerialKey { .. } | Self::Attributed(_) => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -145,3 +145,7 @@ pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
 pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// A new certificate is valid from this long ago, because the machines' clocks differ.
 pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
+
+/// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
+/// checked against each.
+pub const SERIAL_KEYS_MAX: usize = 64;

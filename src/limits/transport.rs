@@ -210,6 +210,9 @@ pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Timeout of Midtrans' GET Status call: the part of the response time that the commit does not
 /// need.
 pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_millis(800);
+/// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
+/// silently drop a connection that is idle for minutes.
+pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
 /// ones are shed and retried by the gateway.
 pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;
@@ -232,3 +235,6 @@ pub const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
 pub const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
 /// Interval at which an idle stream checks whether its credentials were revoked.
 pub const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How long a member has to say which serial keys it holds. It includes opening a connection.
+pub const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

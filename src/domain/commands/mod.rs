@@ -12,6 +12,7 @@ mod open_series;
 mod place_order;
 mod record_payment;
 mod record_restore;
+mod rotate_serial_key;
 mod set_policy;
 mod settle_refund;
 mod skip_serials;
@@ -71,6 +72,7 @@ pub fn apply_at_level<V: LedgerView>(
             Some(refusal) => Ok(Decision::refused(place, refusal)),
             None => apply_at_level(view, level, place, now, &attributed.1),
         },
+        Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
     }
 }
 

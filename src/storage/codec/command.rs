@@ -61,6 +61,10 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::Attributed(attributed) => {
             return proto::Command { caller: Some(caller_to_proto(&attributed.0)), ..command_to_proto(&attributed.1) };
         }
+        Command::RotateSerialKey { from, to } => Kind::RotateSerialKey(proto::RotateSerialKey {
+            from_key_check: bytes::Bytes::copy_from_slice(from),
+            to_key_check: bytes::Bytes::copy_from_slice(to),
+        }),
     };
     proto::Command { command: Some(kind), caller: None }
 }
@@ -125,6 +129,10 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
         Kind::SkipSerials(command) => Ok(Command::SkipSerials {
             series: checked("SkipSerials command", "series_code", SeriesCode::new(&command.series_code))?,
             floor: command.floor,
+        }),
+        Kind::RotateSerialKey(command) => Ok(Command::RotateSerialKey {
+            from: fixed_bytes("RotateSerialKey command", "from_key_check", &command.from_key_check)?,
+            to: fixed_bytes("RotateSerialKey command", "to_key_check", &command.to_key_check)?,
         }),
     }
 }
