@@ -7,6 +7,8 @@ SHELL := /bin/bash
 CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/stampede
 CARGO_TARGET_DIR ?= $(CURDIR)/target
 export CARGO_TARGET_DIR
+# Tests and drills must not use a developer's own cluster.
+export STAMPEDE_CONTEXT = none
 # The revision that `stampede version` and a drill report. Tests are built without it, because each
 # commit would recompile both crates.
 STAMPEDE_REVISION ?= $(shell git describe --always --dirty 2>/dev/null || echo unknown)

@@ -27,7 +27,8 @@ pub enum Role {
 }
 
 impl Role {
-    pub const ALL: [Self; 7] = [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin];
+    pub const ALL: [Self; 7] =
+        [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin];
 
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -89,7 +89,9 @@ impl Command {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
-            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::RotateSerialKey { .. } | Self::Attributed(_) => FeatureLevel::ONE,
+            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::RotateSerialKey { .. } | Self::Attributed(_) => {
+                FeatureLevel::ONE
+            }
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -149,3 +149,5 @@ pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
 /// Serial keys that one node can hold, and therefore that one ledger can use. A forged code is
 /// checked against each.
 pub const SERIAL_KEYS_MAX: usize = 64;
+/// Longest validity of a new certificate: 100 years.
+pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);

@@ -10,6 +10,8 @@ pub enum Code {
     Usage = 2,
     /// No server accepted a connection, so nothing was sent.
     Unreachable = 3,
+    /// The credentials are missing or invalid, or their role does not allow the request.
+    Denied = 4,
     RefusedForSafety = 5,
     /// The request may have taken effect.
     OutcomeUnknown = 6,
@@ -35,10 +37,11 @@ pub enum Code {
 
 impl Code {
     /// All of them, for the table in the documentation.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Failed,
         Self::Usage,
         Self::Unreachable,
+        Self::Denied,
         Self::RefusedForSafety,
         Self::OutcomeUnknown,
         Self::NotFound,

@@ -56,6 +56,8 @@ mod tests {
             midtrans_ca_file: None,
             midtrans_status_address: String::new(),
             xendit_tokens_file: None,
+            tls: true,
+            tls_dir: None,
         }
     }
 

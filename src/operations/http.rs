@@ -11,10 +11,10 @@ use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use tokio::net::TcpListener;
 
 use super::health::Check;
 use super::metrics::{Metrics, Observed};
+use crate::transport::Listener;
 
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -23,7 +23,7 @@ const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=
 /// # Errors
 /// The listener failed.
 pub async fn serve<O: Observed>(
-    listener: TcpListener,
+    listener: impl Into<Listener>,
     metrics: Arc<Metrics<O>>,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> std::io::Result<()> {
@@ -33,7 +33,7 @@ pub async fn serve<O: Observed>(
         .route("/readyz", get(readyz::<O>))
         .route("/startupz", get(startupz::<O>))
         .with_state(metrics);
-    axum::serve(listener, router).with_graceful_shutdown(stop).await
+    axum::serve(listener.into(), router).with_graceful_shutdown(stop).await
 }
 
 async fn metrics_page<O: Observed>(State(metrics): State<Arc<Metrics<O>>>) -> Response {

@@ -20,6 +20,7 @@ pub mod status_watcher;
 pub mod storage_stats;
 pub mod support;
 pub mod telemetry;
+pub mod tls_dir;
 
 #[doc(hidden)]
 pub use crate::aliases::operations::*;

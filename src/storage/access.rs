@@ -15,9 +15,18 @@ pub type PublicKeyHash = [u8; 32];
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AccessChange {
     /// `secret` is the BLAKE3 hash of the key's secret.
-    CreateKey { id: KeyId, secret: [u8; 32], holder: Caller },
-    RevokeKey { id: KeyId },
-    RevokeCertificate { public_key: PublicKeyHash, revoked: RevokedCertificate },
+    CreateKey {
+        id: KeyId,
+        secret: [u8; 32],
+        holder: Caller,
+    },
+    RevokeKey {
+        id: KeyId,
+    },
+    RevokeCertificate {
+        public_key: PublicKeyHash,
+        revoked: RevokedCertificate,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -91,7 +91,16 @@ pub enum ClusterRefusal {
 }
 
 impl ClusterRefusal {
-    pub const ALL: [Self; 8] = [Self::TokenUnknown, Self::TokenUsed, Self::TokenExpired, Self::TokensFull, Self::IdsExhausted, Self::Access(AccessRefusal::KeyUnknown), Self::Access(AccessRefusal::KeyIdReused), Self::Access(AccessRefusal::KeysFull)];
+    pub const ALL: [Self; 8] = [
+        Self::TokenUnknown,
+        Self::TokenUsed,
+        Self::TokenExpired,
+        Self::TokensFull,
+        Self::IdsExhausted,
+        Self::Access(AccessRefusal::KeyUnknown),
+        Self::Access(AccessRefusal::KeyIdReused),
+        Self::Access(AccessRefusal::KeysFull),
+    ];
 
     /// The stable name, as stored and as returned to clients.
     #[must_use]
@@ -160,9 +169,10 @@ impl ClusterState {
                 self.level = self.level.max(level);
                 Ok(ClusterOutcome::LevelRaised { level: self.level })
             }
-            ClusterCommand::ChangeAccess { change, .. } => {
-                Arc::make_mut(&mut self.access).apply(change, now).map(|()| ClusterOutcome::Done).map_err(ClusterRefusal::Access)
-            }
+            ClusterCommand::ChangeAccess { change, .. } => Arc::make_mut(&mut self.access)
+                .apply(change, now)
+                .map(|()| ClusterOutcome::Done)
+                .map_err(ClusterRefusal::Access),
             ClusterCommand::RecordRequest { .. } => Ok(ClusterOutcome::Done),
         };
         outcome.unwrap_or_else(ClusterOutcome::Refused)

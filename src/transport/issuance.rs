@@ -13,7 +13,9 @@ use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::serial_code::{self, Forged};
-use crate::domain::{Caller, DocumentDigest, LedgerView, OrderState, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys};
+use crate::domain::{
+    Caller, DocumentDigest, LedgerView, OrderState, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys,
+};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -111,7 +113,9 @@ fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<C
     let Some(payment) = view.payment(name)? else { return Ok(None) };
     let is_visible = match caller {
         Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
-        Some(caller) if caller.role == Role::Portal => view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account)),
+        Some(caller) if caller.role == Role::Portal => {
+            view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account))
+        }
         _ => true,
     };
     Ok(is_visible.then_some(payment))
@@ -235,7 +239,9 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                         .status());
                 };
                 let codes = match order.serials() {
-                    Some(range) => self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response(&rights)).await?.codes,
+                    Some(range) => {
+                        self.handler.range_with_codes(&range, until, &mut CodeBudget::per_response(&rights)).await?.codes
+                    }
                     None => Vec::new(),
                 };
                 Ok(Response::new(v1::GetOrderResponse { mark: Some(mark), order: Some(wire::order(&order, codes)) }))

@@ -27,7 +27,12 @@ where
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn change_access(&self, change: AccessChange, caller: Option<Caller>, within: Duration) -> Result<(), MemberError> {
+    pub async fn change_access(
+        &self,
+        change: AccessChange,
+        caller: Option<Caller>,
+        within: Duration,
+    ) -> Result<(), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
         self.level().require(FeatureLevel::ONE)?;

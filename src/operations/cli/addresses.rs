@@ -7,7 +7,7 @@ use crate::operations::config::input;
 pub(super) struct AddressFlag {
     name: &'static str,
     pub(super) variable: &'static str,
-    pub(super) default: &'static str,
+    default: &'static str,
 }
 
 pub(super) const SERVER: AddressFlag = AddressFlag { name: "--server", variable: "STAMPEDE_SERVER", default: "127.0.0.1:7700" };
@@ -16,16 +16,28 @@ pub(super) const WEBHOOK: AddressFlag =
     AddressFlag { name: "--webhook", variable: "STAMPEDE_WEBHOOK", default: "127.0.0.1:7702" };
 
 impl AddressFlag {
-    /// Returns the addresses in the values that clap took from the flag or the variable.
+    /// Returns the addresses in the values that clap took from the flag or the variable. There are
+    /// none if neither is set.
     pub(super) fn resolve(&self, values: &[String]) -> Result<Vec<String>, Failure> {
         self.resolve_with(values, std::env::var(self.variable).ok().as_deref())
+    }
+
+    pub(super) fn or_default(&self, addresses: Vec<String>) -> Vec<String> {
+        if addresses.is_empty() { vec![self.default.to_owned()] } else { addresses }
+    }
+
+    /// Returns the addresses of `hosts` at the default port.
+    pub(super) fn of_hosts(&self, hosts: &[String]) -> Vec<String> {
+        let port = self.default.rsplit(':').next().unwrap_or_default();
+        let address = |host: &String| if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        hosts.iter().map(address).collect()
     }
 
     fn resolve_with(&self, values: &[String], variable: Option<&str>) -> Result<Vec<String>, Failure> {
         let given = values.join(",");
         match input::addresses(&given) {
             addresses if !addresses.is_empty() => Ok(addresses),
-            _ if variable == Some(given.as_str()) => Ok(vec![self.default.to_owned()]),
+            _ if values.is_empty() || variable == Some(given.as_str()) => Ok(Vec::new()),
             // An empty flag is a script's mistake, and the default may be another cluster.
             _ => Err(Failure::new(
                 Code::Usage,
@@ -43,7 +55,7 @@ mod tests {
     #[test]
     fn empty_variable_is_unset_but_empty_flag_is_an_error() {
         let empty = [String::new()];
-        assert_eq!(ADMIN.resolve_with(&empty, Some("")).unwrap(), [ADMIN.default]);
+        assert_eq!(ADMIN.or_default(ADMIN.resolve_with(&empty, Some("")).unwrap()), [ADMIN.default]);
         for variable in [None, Some("a:1")] {
             assert_eq!(ADMIN.resolve_with(&empty, variable).unwrap_err().code, Code::Usage);
         }

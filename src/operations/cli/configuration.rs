@@ -33,6 +33,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
             let loaded = load(args)?;
             node::read_keys(&loaded.config)?;
             node::read_gateway_secrets(&loaded.config)?;
+            node::read_certificates(&loaded.config)?;
             node::midtrans_status(&loaded.config)?;
             for warning in loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)) {
                 eprintln!("warning: {warning}");

@@ -121,7 +121,7 @@ impl Demo {
 
     fn admins(&self) -> Servers {
         let addresses = (1..=NODES).map(|id| format!("127.0.0.1:{}", Ports::of(id, self.port_base).admin)).collect();
-        Servers { addresses, flag: "--admin", timeout: START_TIMEOUT }
+        Servers { addresses, flag: "--admin", timeout: START_TIMEOUT, credentials: super::Credentials::default() }
     }
 
     /// Sets up the cluster, and runs until all nodes have exited.
@@ -267,6 +267,7 @@ fn instructions(folder: &Path, base: u16) -> String {
         "Three nodes are running. Their data and logs are in {} until the demo exits.\n\n\
          In another terminal:\n\n\
          \x20 export PATH={}:\"$PATH\"\n\
+         \x20 export STAMPEDE_CONTEXT=none\n\
          \x20 export STAMPEDE_SERVER={}\n\
          \x20 export STAMPEDE_ADMIN={}\n\
          \x20 stampede status\n\

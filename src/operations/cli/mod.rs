@@ -8,6 +8,7 @@ mod check;
 mod cluster;
 mod configuration;
 mod connection;
+mod credentials;
 mod demo;
 mod diagnostics;
 mod generate;
@@ -16,6 +17,7 @@ mod node;
 mod output;
 mod pages;
 mod repair;
+mod security;
 mod version;
 
 use cluster::drain;
@@ -34,6 +36,7 @@ use ledger::series;
 use ledger::settings;
 use ledger::stamp;
 use ledger::webhook;
+use security::{cert, context, key};
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -42,6 +45,7 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use self::connection::Servers;
+use self::credentials::Credentials;
 use self::output::Format;
 use super::config::input;
 use super::exit::{self, Code, Failure};
@@ -53,6 +57,7 @@ Exit codes:
    1  failed, or refused by the ledger
    2  usage error
    3  unreachable: nothing was sent
+   4  denied: the credentials are missing or invalid, or the role does not allow it
    5  refused for safety
    6  outcome unknown: safe to retry
    7  not found
@@ -82,26 +87,27 @@ struct Cli {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Global options")]
 struct Global {
-    /// Client addresses of the nodes, as comma-separated host:port; tried in order
-    #[arg(
-        long,
-        global = true,
-        value_name = "HOST:PORT",
-        env = addresses::SERVER.variable,
-        default_value = addresses::SERVER.default,
-        value_delimiter = ','
-    )]
+    /// Client addresses of the nodes, as comma-separated host:port; tried in order [default: the
+    /// context's, or 127.0.0.1:7700]
+    #[arg(long, global = true, value_name = "HOST:PORT", env = addresses::SERVER.variable, value_delimiter = ',')]
     server: Vec<String>,
-    /// Admin addresses of the nodes, as comma-separated host:port
-    #[arg(
-        long,
-        global = true,
-        value_name = "HOST:PORT",
-        env = addresses::ADMIN.variable,
-        default_value = addresses::ADMIN.default,
-        value_delimiter = ','
-    )]
+    /// Admin addresses of the nodes, as comma-separated host:port, or unix:PATH for a node's local
+    /// socket [default: the context's, or 127.0.0.1:7703]
+    #[arg(long, global = true, value_name = "HOST:PORT", env = addresses::ADMIN.variable, value_delimiter = ',')]
     admin: Vec<String>,
+    /// Context that provides the addresses and credentials, or `none` [default: the current one]
+    #[arg(long, global = true, value_name = "NAME", env = "STAMPEDE_CONTEXT")]
+    context: Option<String>,
+    /// Use TLS: folder with ca.crt, and with tls.crt and tls.key for a client certificate
+    #[arg(long, global = true, value_name = "DIR", env = "STAMPEDE_TLS_DIR")]
+    tls_dir: Option<String>,
+    /// File with an API key
+    #[arg(long, global = true, value_name = "FILE", env = "STAMPEDE_API_KEY_FILE")]
+    api_key_file: Option<String>,
+    #[arg(skip)]
+    credentials: Credentials,
+    #[arg(skip)]
+    webhook: Vec<String>,
     /// Time limit for the whole command, including retries
     #[arg(long, global = true, value_name = "DURATION", default_value = "10s", value_parser = input::duration)]
     timeout: Duration,
@@ -112,11 +118,28 @@ struct Global {
 
 impl Global {
     fn servers(&self) -> Servers {
-        Servers { addresses: self.server.clone(), flag: "--server", timeout: self.timeout }
+        Servers {
+            addresses: self.server.clone(),
+            flag: "--server",
+            timeout: self.timeout,
+            credentials: self.credentials.clone(),
+        }
     }
 
     fn admins(&self) -> Servers {
-        Servers { addresses: self.admin.clone(), flag: "--admin", timeout: self.timeout }
+        Servers { addresses: self.admin.clone(), flag: "--admin", timeout: self.timeout, credentials: self.credentials.clone() }
+    }
+
+    /// Takes from the context what the flags and their variables leave open.
+    fn in_context(self) -> Result<Self, Failure> {
+        let context = context::selected(self.context.as_deref())?.overridden_by(&self)?;
+        Ok(Self {
+            server: addresses::SERVER.or_default(context.server),
+            admin: addresses::ADMIN.or_default(context.admin),
+            webhook: addresses::WEBHOOK.or_default(context.webhook),
+            credentials: Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref()),
+            ..self
+        })
     }
 }
 
@@ -198,6 +221,15 @@ enum Command {
     /// Show or change the cluster-wide void policy
     #[command(subcommand)]
     Settings(settings::SettingsCommand),
+    /// Create and inspect TLS certificates
+    #[command(subcommand)]
+    Cert(cert::CertCommand),
+    /// Create, list and revoke API keys, and revoke client certificates
+    #[command(subcommand)]
+    Key(key::KeyCommand),
+    /// Keep a cluster's addresses and credentials under a name
+    #[command(subcommand)]
+    Context(context::ContextCommand),
     /// Validate and print a node's configuration
     #[command(subcommand)]
     Config(configuration::ConfigCommand),
@@ -217,6 +249,14 @@ enum Command {
     Version,
 }
 
+impl Command {
+    /// A damaged file of contexts must not stop a node, or a command that calls none.
+    const fn uses_context(&self) -> bool {
+        use Command::{Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Version};
+        !matches!(self, Node(_) | Demo(_) | Recover(_) | Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
+    }
+}
+
 /// Parses the command line, runs the command and returns its exit code.
 #[must_use]
 pub fn run() -> ExitCode {
@@ -233,8 +273,7 @@ pub fn run() -> ExitCode {
 }
 
 fn dispatch(cli: Cli) -> Result<(), Failure> {
-    let (server, admin) = (addresses::SERVER.resolve(&cli.global.server)?, addresses::ADMIN.resolve(&cli.global.admin)?);
-    let global = Global { server, admin, ..cli.global };
+    let global = if cli.command.uses_context() { cli.global.in_context()? } else { cli.global };
     match cli.command {
         Command::Node(args) => node::run(&args),
         Command::Demo(args) => block_on(demo::run(&args)),
@@ -260,6 +299,9 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Check(command) => block_on(check::run(&global, &command)),
         Command::Webhook(command) => block_on(webhook::run(&global, command)),
         Command::Settings(command) => block_on(settings::run(&global, command)),
+        Command::Cert(command) => cert::run(global.output, &command),
+        Command::Key(command) => block_on(key::run(&global, command)),
+        Command::Context(command) => context::run(&global, command),
         Command::Config(command) => configuration::run(&command),
         Command::LogLevel(command) => block_on(log_level::run(&global, &command)),
         Command::Debug(command) => block_on(bundle::run(&global, &command)),

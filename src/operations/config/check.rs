@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::{Config, ConfigError, Gateways};
 use crate::limits::MEMBERS_MAX;
+use crate::transport::security::TlsMode;
 
 /// An election must not start because one heartbeat was late.
 const HEARTBEATS_PER_ELECTION_MIN: u32 = 2;
@@ -15,6 +16,7 @@ pub(super) fn check(config: &Config) -> Result<Vec<String>, ConfigError> {
     check_raft_times(config, &mut problems);
     check_members(config, &mut problems);
     check_gateways(config, &mut problems);
+    check_tls(config, &mut problems);
     check_midtrans_url(&config.gateways, &mut problems);
     let warnings = check_listeners(config, &mut problems);
     if problems.is_empty() { Ok(warnings) } else { Err(ConfigError { problems }) }
@@ -99,6 +101,15 @@ fn check_gateways(config: &Config, problems: &mut Vec<String>) {
     }
 }
 
+fn check_tls(config: &Config, problems: &mut Vec<String>) {
+    if config.security.tls_dir.is_none() && config.security.tls != TlsMode::Require {
+        problems.push("security.tls requires security.tls_dir, which is not set".to_owned());
+    }
+    if config.gateways.tls_dir.is_some() && !config.gateways.tls {
+        problems.push("gateways.tls_dir is set, but gateways.tls is false: remove one".to_owned());
+    }
+}
+
 fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
     let listen = &config.listen;
     let mut listeners =
@@ -118,18 +129,14 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
         if address.port() == 0 && ["client", "peer"].contains(&name) {
             problems.push(format!("listen.{name} must use the port given in cluster.members, but uses port 0"));
         }
-        if address.ip().is_loopback() {
-            continue;
-        }
+        let Some(exposure) = config.exposure_of(name).filter(|_| !address.ip().is_loopback()) else { continue };
+        let exposed = format!("listen.{name} is {address}, which is not a loopback address");
         if config.security.insecure {
-            warnings.push(format!(
-                "listen.{name} is {address}, which is not a loopback address: its traffic is neither encrypted nor \
-                 authenticated (security.insecure = true)"
-            ));
+            warnings.push(format!("{exposed}: {exposure} (security.insecure = true)"));
         } else {
             problems.push(format!(
-                "listen.{name} is {address}, which is not a loopback address, and TLS is not supported yet: listen on \
-                 127.0.0.1, or set security.insecure = true and keep the network private"
+                "{exposed}, and {exposure}: require TLS with security.tls_dir (see docs/security.md), listen on 127.0.0.1, or \
+                 set security.insecure = true and keep the network private"
             ));
         }
     }

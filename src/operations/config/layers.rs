@@ -8,9 +8,11 @@ use std::time::Duration;
 
 use super::profile::Profile;
 use super::schema::{KEYS, Key, SECTIONS};
+use super::security::Roles;
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
 use super::{ConfigError, input};
+use crate::transport::security::TlsMode;
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
@@ -18,7 +20,11 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 12] = [
+const OTHER_VARIABLES: [&str; 16] = [
+    "TLS_DIR",
+    "API_KEY_FILE",
+    "CONTEXT",
+    "CONTEXTS_FILE",
     "IMAGE",
     "SERVER",
     "ADMIN",
@@ -281,6 +287,16 @@ from_value! {
     Vec<PathBuf>: Value::Paths(paths) => paths.clone();
     Vec<MemberAddresses>: Value::Members(members) => members.clone();
     Profile: Value::Text(text) => Self::named(text);
+    TlsMode: Value::Text(text) => match text.as_str() {
+        "accept" => Self::Accept,
+        "prefer" => Self::Prefer,
+        _ => Self::Require,
+    };
+    Roles: Value::Text(text) => match text.as_str() {
+        "open" => Self::Open,
+        "enforce" => Self::Enforce,
+        _ => Self::Auto,
+    };
     LogFormat: Value::Text(text) => if text == "text" { Self::Text } else { Self::Json };
     LogLevel: Value::Text(text) => match text.as_str() {
         "error" => Self::Error,

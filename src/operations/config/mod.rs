@@ -13,6 +13,7 @@ mod layers;
 mod print;
 mod profile;
 mod schema;
+mod security;
 mod size;
 mod value;
 
@@ -23,6 +24,7 @@ pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
 pub use schema::{Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials};
+pub use security::Roles;
 pub use size::Size;
 pub use value::{LogFormat, LogLevel, MemberAddresses};
 

@@ -10,9 +10,11 @@ use std::time::Duration;
 
 use super::layers::{FromValue, Values};
 use super::profile::{PROFILES, Profile};
+use super::security::{ROLES, Roles, TLS_MODES};
 use super::size::Size;
 use super::value::{Kind, LOG_FORMATS, LOG_LEVELS, LogFormat, LogLevel, MemberAddresses};
 use crate::limits;
+use crate::transport::security::TlsMode;
 
 pub(super) struct Key {
     /// `section.field`
@@ -113,7 +115,8 @@ sections! {
         members: Vec<MemberAddresses> = Kind::Members;
     }
 
-    /// Listen addresses. They must be loopback addresses unless `security.insecure` is set.
+    /// Listen addresses. They must be loopback addresses unless `security.tls_dir` or
+    /// `security.insecure` is set.
     listen: Listen {
         /// Client API for portals and gateways (gRPC).
         /// If wrong: portals cannot connect. If any address in this section is already in use, the
@@ -128,12 +131,16 @@ sections! {
         /// until one is redelivered.
         webhook: SocketAddr = loopback(7702);
         /// Admin API for operators (gRPC).
-        /// If wrong: anyone who can reach it can remove members and settle refunds. Keep it off the
-        /// client network.
+        /// If wrong: without roles, anyone who can reach it can remove members and settle refunds.
+        /// Keep it off the client network.
         admin: SocketAddr = loopback(7703);
         /// Metrics and health probes (HTTP).
         /// If wrong: Prometheus and load balancers consider the node down.
         metrics: SocketAddr = loopback(9464);
+        /// Unix socket with the admin API, at which root and the node's own user are admins without
+        /// credentials. If empty, it is `admin.sock` in `node.data_dir` while roles are enforced.
+        /// If wrong: the node does not start if it cannot create the socket.
+        local_socket: Option<PathBuf> = Kind::OptionalPath;
     }
 
     /// Addresses at which a node that joins with a token is reached. Other nodes take theirs from
@@ -204,7 +211,7 @@ sections! {
 
     /// Payment gateways that send webhook notifications to this node. Each file has one secret per
     /// line, or two during a rotation; lines that begin with # are comments. The files are read
-    /// at startup and on SIGHUP. A gateway without a file is disabled.
+    /// again when they change. A gateway without a file is disabled.
     gateways: Gateways {
         /// File with the server keys of the Midtrans merchant.
         /// If wrong: genuine notifications are rejected as forged, and buyers who have paid get no
@@ -229,6 +236,14 @@ sections! {
         /// If wrong: the effect is the same as with wrong Midtrans keys. Anyone who knows a token
         /// can report any payment.
         xendit_tokens_file: Option<PathBuf> = Kind::OptionalPath;
+        /// Whether the webhook port serves HTTPS if there is a certificate for it. Turn it off
+        /// behind a proxy that ends TLS and forwards plain HTTP.
+        /// If wrong: notifications do not arrive, or Xendit's token crosses the network in plaintext.
+        tls: bool = Kind::Flag { default: true };
+        /// Folder with `tls.crt` and `tls.key` for the webhook port, such as a public certificate.
+        /// If empty, the port uses the certificate in `security.tls_dir`.
+        /// If wrong: a gateway that does not trust the certificate delivers nothing.
+        tls_dir: Option<PathBuf> = Kind::OptionalPath;
     }
 
     /// Scheduled backups, taken by the leader. Use the same values on all nodes.
@@ -253,8 +268,22 @@ sections! {
 
     /// Network access to this node.
     security: Security {
-        /// Allows listening on non-loopback addresses, although traffic is neither encrypted nor
-        /// authenticated.
+        /// Folder with `ca.crt`, `tls.crt` and `tls.key`, from `stampede cert create-node` or another
+        /// CA. It turns TLS on for every port, and is read again when it changes.
+        /// If wrong: the node does not start, or its peers refuse it.
+        tls_dir: Option<PathBuf> = Kind::OptionalPath;
+        /// With `tls_dir`: `require` refuses plaintext. A running cluster gets there through
+        /// `accept`, which accepts both, and `prefer`, which also calls its peers with TLS.
+        /// If wrong: nodes that are more than one step apart cannot reach each other.
+        tls: TlsMode = Kind::Choice { default: "require", among: TLS_MODES };
+        /// `enforce` denies callers without a client certificate or an API key, and `open` lets them
+        /// do everything. `auto` enforces roles if TLS is required.
+        /// If wrong: clients without credentials are denied, or anyone can record payments.
+        roles: Roles = Kind::Choice { default: "auto", among: ROLES };
+        /// With `tls_dir`: whether the metrics port serves HTTPS. It never asks for credentials.
+        /// If wrong: Prometheus and load balancers consider the node down.
+        metrics_tls: bool = Kind::Flag { default: true };
+        /// Allows listening on non-loopback addresses although TLS or roles are not required.
         /// If wrong: anyone with access to the network can record payments that were never made.
         insecure: bool = Kind::Flag { default: false };
     }

@@ -14,6 +14,7 @@ mod page;
 mod peers;
 mod process;
 mod runtimes;
+mod security;
 mod storage;
 mod webhooks;
 
@@ -27,6 +28,7 @@ use prometheus_client::registry::Registry;
 
 use self::page::Page;
 pub use self::runtimes::Runtimes;
+pub use self::security::{Reloaded, SecurityStats};
 use super::backup::schedule::BackupStats;
 use super::health::{Check, Lifecycle};
 use super::peer_watch::SharedFindings;
@@ -91,6 +93,7 @@ pub struct Metrics<O> {
     /// Updated by the peer watch.
     pub findings: SharedFindings,
     pub backups: Arc<BackupStats>,
+    pub security: Arc<SecurityStats>,
     /// Microseconds that each earlier scrape took.
     pub scrape_us: Histogram,
     pub lifecycle: Arc<Lifecycle>,
@@ -161,6 +164,7 @@ impl<O: Observed> Collector for Scrape<O> {
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
         backups::encode(&mut page, &self.metrics.backups)?;
+        security::encode(&mut page, &self.metrics.security)?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;
         page.histogram(

@@ -46,6 +46,7 @@ fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorage
         figures: Arc::default(),
         findings: Arc::default(),
         backups: Arc::default(),
+        security: Arc::default(),
         scrape_us: Histogram::default(),
         lifecycle: Arc::default(),
         seen: Arc::new(StatusWatcher::new([1, 3])),

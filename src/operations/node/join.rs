@@ -16,6 +16,7 @@ use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{DataDir, StorageError};
 use crate::transport::peers::contact::{self, AdvertisedAddresses};
 use crate::transport::peers::{Ban, token};
+use crate::transport::security::Dialer;
 
 const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the node with `stampede node --join \
                            TOKEN`; for a cluster that `stampede init` creates, set node.id to this node's id in cluster.members";
@@ -35,6 +36,7 @@ pub(super) async fn resolve_identity(
     config: &Config,
     join: Option<&str>,
     key_checks: &[KeyCheck],
+    dialer: &Dialer,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
@@ -54,7 +56,7 @@ pub(super) async fn resolve_identity(
             let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
             Err(Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY))
         }
-        (0, _, Some(join)) => join_with_token(config, &join, at, key_checks).await,
+        (0, _, Some(join)) => join_with_token(config, &join, at, key_checks, dialer).await,
         (0, _, None) => {
             let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
@@ -86,11 +88,12 @@ async fn join_with_token(
     join: &JoinToken,
     at: AdvertisedAddresses,
     key_checks: &[KeyCheck],
+    dialer: &Dialer,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let path = config.node.data_dir.clone();
     let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
     tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
-    let admitted = contact::request_admission(join, joiner, &at, key_checks).await.map_err(|refused| {
+    let admitted = contact::request_admission(join, joiner, &at, key_checks, dialer).await.map_err(|refused| {
         let next = if refused.is_about_serial_key {
             format!(
                 "copy the cluster's serial key to {}, list any further keys in serials.more_key_files, and retry with the same --join TOKEN",

@@ -17,6 +17,7 @@ pub mod fatal;
 mod join;
 mod observe;
 mod ports;
+mod protection;
 mod reload;
 pub mod stop;
 mod supervisor;
@@ -30,6 +31,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use self::ports::Ports;
+use self::protection::Protection;
+pub use self::protection::read_certificates;
 use self::stop::{LeadershipTransfer, StopRequests, hand_over};
 use super::config::{Config, LoadedConfig, MemberAddresses};
 use super::exit::{Code, Failure};
@@ -50,6 +53,7 @@ use crate::storage::{DataDir, LedgerStore as _, RocksLog, StorageError};
 use crate::transport::gateways;
 use crate::transport::peers::DialOverrides;
 use crate::transport::peers::contact::{self, ConfiguredMembers};
+use crate::transport::security::Dialer;
 use crate::transport::{ClusterIdentity, ClusterNode, GrpcPeers, OnStorageError};
 
 /// Everything that lives as long as the node.
@@ -83,7 +87,7 @@ pub async fn run(
 ) -> Result<(), Failure> {
     let config = &loaded.config;
     let secrets = Secrets {
-        gateways: reload::watch_gateway_secrets(config)?,
+        protection: Protection::watch(config)?,
         serial_keys: read_keys(config)?,
         midtrans_status: midtrans_status(config)?,
     };
@@ -96,7 +100,7 @@ pub async fn run(
         tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
     }
     let running = tokio::select! {
-        started = start(config, join, secrets.serial_keys.checks()) => started?,
+        started = start(config, join, secrets.serial_keys.checks(), secrets.protection.dialer()) => started?,
         // Joining a cluster can take a long time.
         _reason = requests.next() => return Ok(()),
     };
@@ -160,7 +164,7 @@ pub fn read_key(config: &Config) -> Result<serial_key::KeyFile, Failure> {
 /// Secrets read from files.
 struct Secrets {
     serial_keys: KeyRing,
-    gateways: gateways::SharedSecrets,
+    protection: Protection,
     midtrans_status: Option<gateways::StatusClient>,
 }
 
@@ -180,9 +184,9 @@ pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>
     })
 }
 
-async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>) -> Result<RunningNode, Failure> {
+async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>, dialer: Dialer) -> Result<RunningNode, Failure> {
     let started = std::time::Instant::now();
-    let (data, at) = join::resolve_identity(config, join, &key_checks).await?;
+    let (data, at) = join::resolve_identity(config, join, &key_checks, &dialer).await?;
     // Opening replays the write-ahead logs after a crash, which can block for seconds.
     let opened = data.clone();
     let stores = tokio::task::spawn_blocking(move || opened.open_stores()).await;
@@ -196,7 +200,7 @@ async fn start(config: &Config, join: Option<&str>, key_checks: Vec<KeyCheck>) -
         "log and ledger are open"
     );
     let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
-    let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks);
+    let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks).with_dialer(dialer);
     let address_change = addresses::load(&identity, &ledger.meta()).map_err(|error| fatal::of_storage(&error))?;
     let named = configured_members(config);
     contact::check_disk(&identity, &at.peer, &ledger.meta(), &named).await.map_err(join::wrong_disk)?;

@@ -10,7 +10,7 @@ use crate::consensus::NodeStatus;
 use crate::counters::Histogram;
 use crate::domain::LedgerView as _;
 use crate::operations::config::{Config, MemberAddresses};
-use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes};
+use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::operations::peer_watch::SharedFindings;
 use crate::operations::status_watcher::StatusWatcher;
 use crate::proto::admin::{AdminAddress, GetStatusResponse};
@@ -49,6 +49,7 @@ pub(super) fn node_metrics(
     running: &RunningNode,
     calls: Arc<CallMetrics>,
     notices: Arc<WebhookMetrics>,
+    security: Arc<SecurityStats>,
     features: String,
     clients: &Handle,
 ) -> Metrics<ClusterNode> {
@@ -75,6 +76,7 @@ pub(super) fn node_metrics(
         figures: Arc::default(),
         findings: Arc::default(),
         backups: super::backups::stats(config),
+        security,
         scrape_us: Histogram::default(),
         lifecycle: running.lifecycle.clone(),
         seen: Arc::new(StatusWatcher::new(others)),

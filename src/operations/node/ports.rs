@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
+use super::protection::SocketFile;
 use super::{RunningNode, Secrets, observe};
 use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
 use crate::operations::config::{Config, LoadedConfig, Size};
@@ -28,7 +29,8 @@ use crate::storage::StorageError;
 use crate::transport::admin::Admin;
 use crate::transport::gateways::WebhookMetrics;
 use crate::transport::gateways::http::serve_with_shared_secrets;
-use crate::transport::{CallMetrics, ClusterNode, Handler, Signals, serve_admin, serve_client, serve_peers};
+use crate::transport::security::Port;
+use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client, serve_peers};
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -40,6 +42,7 @@ pub(super) struct Ports {
     close_outer: watch::Sender<bool>,
     close_peers: watch::Sender<bool>,
     status_watcher: Arc<StatusWatcher>,
+    _local_socket: Option<SocketFile>,
 }
 
 impl Ports {
@@ -52,16 +55,18 @@ impl Ports {
         features: String,
         clients: &Handle,
     ) -> Result<Self, Failure> {
-        let config = &loaded.config;
-        let listen = &config.listen;
+        let (config, listen, protection) = (&loaded.config, &loaded.config.listen, &secrets.protection);
+        let grpc = |tcp, port| protection.grpc(tcp, port, config, running.node.ledger());
         let (calls, notices) = (CallMetrics::new(), Arc::<WebhookMetrics>::default());
-        let metrics = Arc::new(observe::node_metrics(config, running, calls.clone(), notices.clone(), features, clients));
+        let metrics =
+            observe::node_metrics(config, running, calls.clone(), notices.clone(), protection.stats.clone(), features, clients);
+        let metrics = Arc::new(metrics);
         let (close_outer, close_peers) = (watch::Sender::new(false), watch::Sender::new(false));
         let is_ready = watch_readiness(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
 
         let mut peers = JoinSet::new();
-        let listener = bind("peer", listen.peer).await?;
+        let listener = grpc(bind("peer", listen.peer).await?, Port::Peer);
         let (node, identity) = (running.node.clone(), running.identity.clone());
         let served = serve_peers(listener, node, identity, calls.clone(), running.on_storage_error(), close_peers.subscribe());
         peers.spawn(async { ("peer", served.await.map_err(|error| error.to_string())) });
@@ -74,23 +79,19 @@ impl Ports {
         // Load the series before the first code is requested. A read error either stops the node
         // elsewhere or is retried.
         let _ = edge.meet_all_series().await;
-        tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
-
-        tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
-        tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
-        super::addresses::start(config, running, wait_for(close_outer.subscribe()));
-        tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
+        start_watchers(config, running, &edge, &metrics, &close_outer);
 
         let mut outer = JoinSet::new();
         let (client, admin) = (bind("client", listen.client).await?, bind("admin", listen.admin).await?);
-        let metrics_listener = bind("metrics", listen.metrics).await?;
+        let (socket_file, local) = config.local_socket().map(SocketFile::bind).transpose()?.unzip();
+        let (client, admin) = (grpc(client, Port::Grpc), Listener { local, ..grpc(admin, Port::Grpc) });
+        let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
         let served = serve_client(client, edge.clone(), calls.clone(), signals(&close_outer));
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
-        if !secrets.gateways.load().is_empty() {
-            let listener = bind("webhook", listen.webhook).await?;
-            let status = secrets.midtrans_status;
-            let served =
-                serve_with_shared_secrets(listener, edge.clone(), secrets.gateways, status, notices, close_outer.subscribe());
+        if !protection.gateway_secrets.load().is_empty() {
+            let listener = protection.webhook(bind("webhook", listen.webhook).await?, config);
+            let (status, secrets) = (secrets.midtrans_status, protection.gateway_secrets.clone());
+            let served = serve_with_shared_secrets(listener, edge.clone(), secrets, status, notices, close_outer.subscribe());
             let served = async {
                 served.await;
                 ("webhook", Ok(()))
@@ -109,7 +110,7 @@ impl Ports {
         outer.spawn(async {
             ("metrics", http::serve(metrics_listener, metrics, closed).await.map_err(|error| error.to_string()))
         });
-        Ok(Self { outer, peers, close_outer, close_peers, status_watcher: seen })
+        Ok(Self { outer, peers, close_outer, close_peers, status_watcher: seen, _local_socket: socket_file })
     }
 
     pub(super) fn status_watcher(&self) -> Arc<StatusWatcher> {
@@ -138,6 +139,21 @@ impl Ports {
         self.close_peers.send_replace(true);
         drain(&mut self.peers, deadline).await && outer
     }
+}
+
+/// Starts the background tasks that run until the outer ports close.
+fn start_watchers(
+    config: &Config,
+    running: &RunningNode,
+    edge: &Handler<ClusterNode>,
+    metrics: &Metrics<ClusterNode>,
+    close_outer: &watch::Sender<bool>,
+) {
+    tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
+    tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
+    tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
+    super::addresses::start(config, running, wait_for(close_outer.subscribe()));
+    tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
 }
 
 /// Collects the state that the support service exposes.

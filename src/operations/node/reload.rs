@@ -1,41 +1,100 @@
-//! Reload of the gateway secrets on SIGHUP.
+//! Reload of certificates and gateway secrets, when their files change and on SIGHUP.
+//!
+//! The files' contents are polled, which also notices a swapped symbolic link and works on any
+//! filesystem. What cannot be loaded leaves the previous version in use.
 
+use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time::{MissedTickBehavior, interval};
 
-use super::read_gateway_secrets;
-use crate::operations::config::{Config, Gateways};
+use crate::limits::{PEM_FILE_BYTES_MAX, RELOAD_INTERVAL};
 use crate::operations::exit::{Code, Failure};
-use crate::operations::gateway_secrets;
-use crate::transport::gateways::SharedSecrets;
+use crate::operations::metrics::{Reloaded, SecurityStats};
 
-/// Reads the secrets, and reads them again on every SIGHUP for as long as the runtime lives.
-pub(super) fn watch_gateway_secrets(config: &Config) -> Result<SharedSecrets, Failure> {
-    // Listen first, so that no change falls between the read and the handler.
-    let hangups = signal(SignalKind::hangup()).map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot handle SIGHUP: {error}"), "check the machine's resource limits")
-    })?;
-    let secrets = SharedSecrets::new(Arc::new(read_gateway_secrets(config)?).into());
-    tokio::spawn(reload_on(hangups, config.gateways.clone(), secrets.clone()));
-    Ok(secrets)
+/// Files that are loaded together, and their contents at the last attempt.
+pub(super) struct Files {
+    paths: Vec<PathBuf>,
+    tried: blake3::Hash,
+    seen: blake3::Hash,
 }
 
-async fn reload_on(mut hangups: Signal, files: Gateways, secrets: SharedSecrets) {
-    while hangups.recv().await.is_some() {
-        let files = files.clone();
-        let read = tokio::task::spawn_blocking(move || gateway_secrets::read(&files)).await;
-        match read.unwrap_or_else(|panic| Err(panic.to_string())) {
-            Ok(new) => {
-                let (midtrans, xendit) = (new.midtrans.len(), new.xendit.len());
-                secrets.store(Arc::new(new));
-                tracing::info!(event = "reloaded", midtrans, xendit, "gateway secrets reloaded; other settings need a restart");
-            }
-            Err(error) => tracing::error!(
-                event = "reload_failed",
-                error,
-                "the previous gateway secrets stay in use: correct the file and send SIGHUP again"
-            ),
+impl Files {
+    /// Call it before the first load, so that no change is missed.
+    pub(super) fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
+        let paths: Vec<_> = paths.into_iter().collect();
+        let contents = hash_contents(&paths);
+        Self { paths, tried: contents, seen: contents }
+    }
+}
+
+fn hash_contents(paths: &[PathBuf]) -> blake3::Hash {
+    let mut hasher = blake3::Hasher::new();
+    for path in paths {
+        // Reading a pipe would block.
+        let is_small_file = path.metadata().is_ok_and(|stat| stat.is_file() && stat.len() <= PEM_FILE_BYTES_MAX);
+        let content = is_small_file.then(|| std::fs::read(path).ok()).flatten();
+        hasher.update(blake3::hash(&content.unwrap_or_default()).as_bytes());
+    }
+    hasher.finalize()
+}
+
+/// Listens for SIGHUP, which would otherwise end the process.
+pub(super) fn hangups() -> Result<Signal, Failure> {
+    signal(SignalKind::hangup()).map_err(|error| {
+        Failure::new(Code::Failed, format!("cannot handle SIGHUP: {error}"), "check the machine's resource limits")
+    })
+}
+
+/// Runs `load` after each change, for as long as the runtime lives. It logs its own success.
+pub(super) fn watch(
+    what: Reloaded,
+    files: Files,
+    mut hangups: Signal,
+    stats: Arc<SecurityStats>,
+    load: impl Fn() -> Result<(), String> + Send + 'static,
+) {
+    tokio::spawn(async move {
+        let mut ticks = interval(RELOAD_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut watch = Watch { what, files, stats, load };
+        loop {
+            let is_forced = tokio::select! {
+                _ = ticks.tick() => false,
+                Some(()) = hangups.recv() => true,
+            };
+            // A panic was reported where it happened.
+            let Ok(polled) = tokio::task::spawn_blocking(move || watch.poll(is_forced)).await else { return };
+            watch = polled;
         }
+    });
+}
+
+struct Watch<L> {
+    what: Reloaded,
+    files: Files,
+    stats: Arc<SecurityStats>,
+    load: L,
+}
+
+impl<L: Fn() -> Result<(), String>> Watch<L> {
+    fn poll(mut self, is_forced: bool) -> Self {
+        let contents = hash_contents(&self.files.paths);
+        let is_settled = std::mem::replace(&mut self.files.seen, contents) == contents;
+        let is_news = is_forced || is_settled && contents != self.files.tried;
+        let is_failing = self.stats.is_reload_failing(self.what);
+        // A refused certificate may only be waiting for its first valid second.
+        if is_news || is_settled && is_failing.load(Ordering::Relaxed) {
+            self.files.tried = contents;
+            let loaded = (self.load)();
+            is_failing.store(loaded.is_err(), Ordering::Relaxed);
+            if let Some(error) = loaded.err().filter(|_| is_news) {
+                let files = self.what.name();
+                tracing::error!(event = "reload_failed", files, error, "the previous files stay in use: correct the new ones");
+            }
+        }
+        self
     }
 }

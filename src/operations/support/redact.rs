@@ -111,12 +111,15 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
         add_path(places, Path::new(&config.backup.target), "backup.target");
     }
     places.entry(config.gateways.midtrans_status_url.clone()).or_insert_with(|| "<gateways.midtrans_status_url>".to_owned());
-    let gateways = [
+    let files = [
         ("gateways.midtrans_keys_file", &config.gateways.midtrans_keys_file),
         ("gateways.midtrans_ca_file", &config.gateways.midtrans_ca_file),
         ("gateways.xendit_tokens_file", &config.gateways.xendit_tokens_file),
+        ("gateways.tls_dir", &config.gateways.tls_dir),
+        ("security.tls_dir", &config.security.tls_dir),
+        ("listen.local_socket", &config.listen.local_socket),
     ];
-    for (key, file) in gateways {
+    for (key, file) in files {
         file.iter().for_each(|file| add_path(places, file, key));
     }
 }

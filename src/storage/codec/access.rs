@@ -70,7 +70,9 @@ pub(super) fn revoked_to_proto((public_key, revoked): (&PublicKeyHash, &RevokedC
     }
 }
 
-pub(super) fn revoked_from_proto(revoked: &proto::RevokedCertificate) -> Result<(PublicKeyHash, RevokedCertificate), StorageError> {
+pub(super) fn revoked_from_proto(
+    revoked: &proto::RevokedCertificate,
+) -> Result<(PublicKeyHash, RevokedCertificate), StorageError> {
     let holder = caller_from_proto(required(CERTIFICATE, "holder", revoked.holder.as_ref())?)?;
     let public_key = fixed_bytes(CERTIFICATE, "public_key_blake3", &revoked.public_key_blake3)?;
     Ok((public_key, RevokedCertificate { holder, expires_at: LedgerTime(revoked.expires_at_ms) }))

@@ -34,7 +34,9 @@ pub(super) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterComman
         ClusterCommand::ChangeAccess { change, .. } => match change {
             AccessChange::CreateKey { id, secret, holder } => Kind::CreateKey(access::key_to_proto(*id, secret, holder)),
             AccessChange::RevokeKey { id } => Kind::RevokeKey(proto::RevokeKey { key_id: copied(id) }),
-            AccessChange::RevokeCertificate { public_key, revoked } => Kind::RevokeCertificate(access::revoked_to_proto((public_key, revoked))),
+            AccessChange::RevokeCertificate { public_key, revoked } => {
+                Kind::RevokeCertificate(access::revoked_to_proto((public_key, revoked)))
+            }
         },
         ClusterCommand::RecordRequest { request, .. } => Kind::RecordRequest(request.as_str().to_owned()),
     };

@@ -31,7 +31,11 @@ impl Admin {
 }
 
 impl Keys {
-    async fn change<Q, A: Default>(&self, request: Request<Q>, validate: fn(&Q) -> Result<AccessChange, Failure>) -> Result<Response<A>, Status> {
+    async fn change<Q, A: Default>(
+        &self,
+        request: Request<Q>,
+        validate: fn(&Q) -> Result<AccessChange, Failure>,
+    ) -> Result<Response<A>, Status> {
         let (change, within) = (validate(request.get_ref())?, deadline::budget(request.metadata()));
         let changed = self.handler.node().change_access(change, Rights::of(&request).caller(), within).await;
         changed.map_err(|error| {
@@ -66,7 +70,10 @@ fn revoke_certificate(request: &admin::RevokeCertificateRequest) -> Result<Acces
         return Err(Failure::invalid("certificate", "must be a client's; to lock a node out, replace the CA"));
     };
     let expires_at = LedgerTime(certificate.not_after.saturating_add(1).saturating_mul(1_000));
-    Ok(AccessChange::RevokeCertificate { public_key: certificate.public_key, revoked: RevokedCertificate { holder, expires_at } })
+    Ok(AccessChange::RevokeCertificate {
+        public_key: certificate.public_key,
+        revoked: RevokedCertificate { holder, expires_at },
+    })
 }
 
 fn holder(caller: &Caller) -> Option<admin::KeyHolder> {
@@ -92,7 +99,10 @@ fn list(view: &RocksView) -> admin::ListKeysResponse {
 
 #[tonic::async_trait]
 impl KeyService for Keys {
-    async fn create_key(&self, request: Request<admin::CreateKeyRequest>) -> Result<Response<admin::CreateKeyResponse>, Status> {
+    async fn create_key(
+        &self,
+        request: Request<admin::CreateKeyRequest>,
+    ) -> Result<Response<admin::CreateKeyResponse>, Status> {
         self.calls.create_key.count(self.change(request, create)).await
     }
 
@@ -101,7 +111,10 @@ impl KeyService for Keys {
         self.calls.list_keys.count(async { Ok(Response::new(read.await?.1)) }).await
     }
 
-    async fn revoke_key(&self, request: Request<admin::RevokeKeyRequest>) -> Result<Response<admin::RevokeKeyResponse>, Status> {
+    async fn revoke_key(
+        &self,
+        request: Request<admin::RevokeKeyRequest>,
+    ) -> Result<Response<admin::RevokeKeyResponse>, Status> {
         self.calls.revoke_key.count(self.change(request, revoke)).await
     }
 

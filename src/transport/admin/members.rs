@@ -275,7 +275,8 @@ impl MemberService for Members {
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
         let context = CallContext::of(&request);
         let finalized = async {
-            let (before, after) = self.handler.node().finalize_upgrade(context.left()).await.map_err(|error| self.failure(error))?;
+            let (before, after) =
+                self.handler.node().finalize_upgrade(context.left()).await.map_err(|error| self.failure(error))?;
             if after > before {
                 // Level 0 has no room for the record, so it follows the entry that it explains.
                 self.record(&format!("finalize the upgrade to level {after}"), context).await?;

@@ -15,6 +15,7 @@ use crate::limits;
 use crate::proto::{admin, v1};
 use crate::storage::RocksView;
 use crate::transport::errors::{Failure, Reason};
+use crate::transport::security::Rights;
 use crate::transport::wire::{self, validate};
 
 /// The keys of one member, or why they are not known.
@@ -58,6 +59,7 @@ impl Admin {
     pub(super) async fn open_with_current_key(
         &self,
         request: &admin::OpenSeriesRequest,
+        rights: &Rights,
         within: Duration,
     ) -> Result<v1::Receipt, Failure> {
         let deadline = Instant::now() + within;
@@ -71,7 +73,13 @@ impl Admin {
             (Some(opened), _) => opened.key_check,
             (None, keys) => self.key_of_new_series(&keys, deadline).await.map_err(|it| it.about("series", code.to_string()))?,
         };
-        self.execute(command(key_check)?, &Outcome::SeriesOpened, ("series", code.to_string()), left(deadline)).await
+        self.execute(
+            rights.attribute(command(key_check)?)?,
+            &Outcome::SeriesOpened,
+            ("series", code.to_string()),
+            left(deadline),
+        )
+        .await
     }
 
     /// A member that does not respond is no obstacle, because a majority must be enough to restock.
@@ -109,6 +117,7 @@ impl Admin {
     pub(super) async fn rotate(
         &self,
         request: &admin::RotateSerialKeyRequest,
+        rights: &Rights,
         within: Duration,
     ) -> Result<admin::RotateSerialKeyResponse, Failure> {
         let deadline = Instant::now() + within;
@@ -128,7 +137,7 @@ impl Admin {
                 return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
             }
         }
-        let (command, about) = (Command::RotateSerialKey { from, to }, ("key_check", hex::encode(to)));
+        let (command, about) = (rights.attribute(Command::RotateSerialKey { from, to })?, ("key_check", hex::encode(to)));
         let receipt = self.execute(command, &Outcome::SerialKeyRotated, about, left(deadline)).await?;
         Ok(admin::RotateSerialKeyResponse { receipt: Some(receipt), rotation: Some(wire::key_rotation(from, to)) })
     }

@@ -124,7 +124,10 @@ impl AdminService for Admin {
         request: Request<admin::RotateSerialKeyRequest>,
     ) -> Result<Response<admin::RotateSerialKeyResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls.rotate_serial_key.count(async { Ok(Response::new(self.rotate(request.get_ref(), within).await?)) }).await
+        self.calls
+            .rotate_serial_key
+            .count(async { Ok(Response::new(self.rotate(request.get_ref(), &Rights::of(&request), within).await?)) })
+            .await
     }
 
     async fn set_policy(
@@ -135,7 +138,8 @@ impl AdminService for Admin {
             .set_policy
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command = Rights::of(&request).attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
+                let command =
+                    Rights::of(&request).attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("policy", request.get_ref().version.to_string());
                 let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
                 Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
@@ -174,7 +178,8 @@ impl AdminService for Admin {
             .settle_refund
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command = Rights::of(&request).attribute(validate::settle_refund(request.get_ref()).map_err(Failure::from)?)?;
+                let command =
+                    Rights::of(&request).attribute(validate::settle_refund(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("payment", request.into_inner().payment_id);
                 let receipt = self.execute(command, &Outcome::RefundSettled, about, within).await?;
                 Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt) }))

@@ -205,7 +205,8 @@ where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let (headers, method) = (status_headers(&failure.status()), request.uri().path().strip_prefix(SERVICE).unwrap_or_default());
+        let (headers, method) =
+            (status_headers(&failure.status()), request.uri().path().strip_prefix(SERVICE).unwrap_or_default());
         if CallKind::from_method(method) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
     }
 

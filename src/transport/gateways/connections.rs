@@ -34,8 +34,8 @@ use tonic::codegen::Service as _;
 use super::WebhookMetrics;
 use crate::limits;
 use crate::transport::connection::listener::Listener;
-use crate::transport::security::Stream;
 use crate::transport::connection::shutdown::stopped;
+use crate::transport::security::Stream;
 
 /// Connection limit and timeouts.
 #[derive(Debug, Clone, Copy)]
@@ -172,8 +172,8 @@ impl AsyncWrite for TimeoutWriter {
 #[cfg(test)]
 mod tests {
     use axum::routing::get;
-    use tokio::net::TcpListener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
     use tokio::net::TcpStream;
     use tokio::sync::Notify;
     use tokio::task::JoinHandle;

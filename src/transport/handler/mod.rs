@@ -158,7 +158,12 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Submits one command and converts its reply for the wire.
-    pub(super) async fn submit_one(&self, command: Command, rights: &Rights, within: Duration) -> Result<CommandResponse, Failure> {
+    pub(super) async fn submit_one(
+        &self,
+        command: Command,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<CommandResponse, Failure> {
         let deadline = Instant::now() + within;
         let submitted = self.submit(vec![rights.attribute(command)?], within).await?;
         let reply = submitted.replies.into_iter().next().ok_or_else(unexpected_reply)?;

@@ -125,8 +125,14 @@ impl GrpcPeerLink {
 
     fn scaled(identity: &ClusterIdentity, node_id: u64, address: &str, heartbeat: Duration) -> Self {
         let scaled = |timeout| limits::scaled_timeout(timeout, heartbeat);
-        let connection =
-            |unacknowledged_max| Arc::new(Connection::new(address, identity.dialer.clone(), scaled(limits::PEER_CONNECT_TIMEOUT), unacknowledged_max));
+        let connection = |unacknowledged_max| {
+            Arc::new(Connection::new(
+                address,
+                identity.dialer.clone(),
+                scaled(limits::PEER_CONNECT_TIMEOUT),
+                unacknowledged_max,
+            ))
+        };
         let (urgent, bulk) = (connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT))), connection(None));
         Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default() }
     }

@@ -47,7 +47,11 @@ impl Connection {
         current.take_if(|current| tls.zip(current.certificates.as_ref()).is_some_and(|(tls, used)| !tls.is_current(used)));
         let current = match &mut *current {
             Some(current) => current,
-            none => none.insert(Current { client: self.connect_lazily()?, created: Instant::now(), certificates: tls.map(Tls::current) }),
+            none => none.insert(Current {
+                client: self.connect_lazily()?,
+                created: Instant::now(),
+                certificates: tls.map(Tls::current),
+            }),
         };
         Ok(current.client.clone())
     }

@@ -12,7 +12,6 @@ use super::addresses::other_address_message;
 use super::client::{DialOverrides, GrpcPeerLink};
 use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity, IS_THIS_NODE};
-use crate::transport::repeats::Repeats;
 use crate::consensus::LinkError;
 use crate::domain::KeyCheck;
 use crate::limits;
@@ -20,6 +19,7 @@ use crate::proto::raft::{AdmitRequest, Admitted, IdentifyResponse, JoinToken, ad
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{AppliedMembership, LedgerMeta};
 use crate::transport::errors::{Effect, Reason};
+use crate::transport::repeats::Repeats;
 use crate::transport::security::Dialer;
 
 #[doc(hidden)]

@@ -10,11 +10,11 @@ use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic_types::StatusExt;
 
 use super::addresses::Addresses;
-use crate::transport::repeats::Repeats;
 use crate::domain::KeyCheck;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::{AppliedMembership, DataDir, LedgerMeta, StorageError};
 use crate::transport::errors::{ERROR_DOMAIN, Failure, Reason};
+use crate::transport::repeats::Repeats;
 use crate::transport::security::Dialer;
 
 const CLUSTER_ID: &str = "stampede-cluster-id";

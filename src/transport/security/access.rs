@@ -72,7 +72,13 @@ impl Access {
 
 impl Policy {
     /// Returns the caller, or `None` if the call is allowed without one.
-    fn check(&self, path: &str, headers: &HeaderMap, proof: &Proof, state: &AccessState) -> Result<Option<(Caller, Grant)>, Denied> {
+    fn check(
+        &self,
+        path: &str,
+        headers: &HeaderMap,
+        proof: &Proof,
+        state: &AccessState,
+    ) -> Result<Option<(Caller, Grant)>, Denied> {
         let (method, allowed) = table::row(path).map_or(("this method", None), |(method, allowed)| (method, Some(allowed)));
         let is_plaintext = matches!(proof, Proof::Plaintext);
         if allowed == Some(Allowed::Anyone) {
@@ -94,7 +100,9 @@ impl Policy {
         if identified.is_none() && self.enforces_roles {
             return Err(invalid(format!("{method} needs a client certificate or an API key")));
         }
-        if let Some((caller, _)) = identified.filter(|(caller, _)| !allowed.is_some_and(|allowed| allowed.includes(caller.role))) {
+        if let Some((caller, _)) =
+            identified.filter(|(caller, _)| !allowed.is_some_and(|allowed| allowed.includes(caller.role)))
+        {
             return Err((Denial::NotPermitted, format!("{caller} may not call {method}")));
         }
         if is_plaintext || identified.is_none() {

@@ -40,7 +40,8 @@ impl Identity {
             Some((role, name)) => Holder::Client(Caller::new(Role::named(role).ok()?, name, Credential::Certificate).ok()?),
         };
         // The name appears in log lines and errors.
-        let is_plain = !cluster.is_empty() && cluster.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+        let is_plain =
+            !cluster.is_empty() && cluster.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
         is_plain.then(|| Self { cluster: cluster.to_owned(), holder })
     }
 }
@@ -84,7 +85,8 @@ impl Certificate {
                 GeneralName::URI(uri) => uris.push(uri.to_owned()),
                 GeneralName::DNSName(host) => hosts.push(host.to_owned()),
                 GeneralName::IPAddress(bytes) => {
-                    let address = <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
+                    let address =
+                        <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
                     hosts.extend(address.map(|address| address.to_string()));
                 }
                 _ => {}
@@ -114,7 +116,9 @@ impl Certificate {
         match &self.identity {
             Some(identity) if identity.cluster == cluster => Ok(identity.holder),
             Some(identity) => Err(format!("the certificate is of cluster {}, not {cluster}", identity.cluster)),
-            None => Err(format!("the certificate has no identity: it needs exactly one URI name such as {SCHEME}{cluster}/ROLE/NAME")),
+            None => Err(format!(
+                "the certificate has no identity: it needs exactly one URI name such as {SCHEME}{cluster}/ROLE/NAME"
+            )),
         }
     }
 
@@ -137,7 +141,16 @@ mod tests {
         for uri in ["spiffe://prod/node", "spiffe://stamps.example/portal/shop-1"] {
             assert_eq!(Identity::parse(uri).map(|identity| identity.to_string()).as_deref(), Some(uri));
         }
-        let others = ["prod/node/1", "prod/admin", "prod/admin/", "prod/root/a", "prod/admin/a/b", "/node", "a\nb/node", "prod/portal/a.b"];
+        let others = [
+            "prod/node/1",
+            "prod/admin",
+            "prod/admin/",
+            "prod/root/a",
+            "prod/admin/a/b",
+            "/node",
+            "a\nb/node",
+            "prod/portal/a.b",
+        ];
         for other in others {
             assert_eq!(Identity::parse(&format!("spiffe://{other}")), None, "{other}");
         }

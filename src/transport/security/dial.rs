@@ -32,7 +32,9 @@ impl From<io::Error> for HandshakeError {
     fn from(error: io::Error) -> Self {
         use rustls::Error::{AlertReceived, General, InvalidCertificate, InvalidMessage};
         Self(match error.get_ref().and_then(|inner| inner.downcast_ref()) {
-            Some(AlertReceived(Alert::CertificateExpired)) => "the server refused our certificate, which has expired".to_owned(),
+            Some(AlertReceived(Alert::CertificateExpired)) => {
+                "the server refused our certificate, which has expired".to_owned()
+            }
             Some(AlertReceived(Alert::UnknownCA | Alert::DecryptError)) => {
                 "the server refused our certificate, because it does not trust its CA".to_owned()
             }
@@ -95,7 +97,8 @@ impl Dialer {
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
         let name = name.map_err(|_| HandshakeError(format!("{host:?} is not a valid name for TLS")))?;
         let protocols = if is_grpc { vec![HTTP2.to_vec()] } else { Vec::new() };
-        let connected = timeout(TLS_HANDSHAKE_TIMEOUT, TlsConnector::from(config).with_alpn(protocols).connect(name, tcp)).await;
+        let connected =
+            timeout(TLS_HANDSHAKE_TIMEOUT, TlsConnector::from(config).with_alpn(protocols).connect(name, tcp)).await;
         let mut stream = connected.map_err(|_| HandshakeError("the TLS handshake timed out".to_owned()))??;
         if is_grpc && let Ok(first) = timeout(TLS_ACCEPTANCE_WAIT, stream.fill_buf()).await {
             first?;

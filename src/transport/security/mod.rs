@@ -24,4 +24,4 @@ pub use denials::{Denial, Denials};
 pub use dial::{Connector, Dialer, HandshakeError};
 pub use rights::Rights;
 pub use stream::Stream;
-pub use tls::{HttpsCertificate, KeyPair, NodeCertificates, Port, Tls, TlsMode, Validity, read_certificates};
+pub use tls::{HttpsCertificate, KeyPair, NodeCertificates, Port, Tls, TlsMode, Validity, read_certificates, trusts};

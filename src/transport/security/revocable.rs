@@ -68,12 +68,14 @@ impl HttpBody for WatchedBody {
         let Some(body) = open else { return Poll::Ready(None) };
         if grant.is_revoked(&ledger.access().0) {
             *open = None;
-            let (mut trailers, revoked) = (hyper::HeaderMap::new(), Failure::new(Reason::AccessRevoked, "the credentials were revoked"));
+            let (mut trailers, revoked) =
+                (hyper::HeaderMap::new(), Failure::new(Reason::AccessRevoked, "the credentials were revoked"));
             return Poll::Ready(Some(revoked.status().add_header(&mut trailers).map(|()| Frame::trailers(trailers))));
         }
         let frame = Pin::new(body).poll_frame(context);
         if frame.is_pending() {
-            let checks = checks.get_or_insert_with(|| interval_at(Instant::now() + REVOCATION_CHECK_INTERVAL, REVOCATION_CHECK_INTERVAL));
+            let checks = checks
+                .get_or_insert_with(|| interval_at(Instant::now() + REVOCATION_CHECK_INTERVAL, REVOCATION_CHECK_INTERVAL));
             while checks.poll_tick(context).is_ready() {}
         }
         frame

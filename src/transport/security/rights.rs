@@ -50,8 +50,12 @@ impl Rights {
         let Some(Identified { caller, from, level, denials }) = &self.0 else { return Ok(command) };
         if !caller.may_give(&command) {
             let what = match (caller.role, &command, caller.accounts()) {
-                (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => format!("order only for accounts that start with {prefix}"),
-                (Role::Portal, Command::PlaceOrder { .. }, None) => format!("order only for accounts that start with {}.", caller.name()),
+                (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => {
+                    format!("order only for accounts that start with {prefix}")
+                }
+                (Role::Portal, Command::PlaceOrder { .. }, None) => {
+                    format!("order only for accounts that start with {}.", caller.name())
+                }
                 (Role::Gateway, ..) => format!("only record payments of the gateway {}", caller.name()),
                 _ => "not give this command".to_owned(),
             };

@@ -32,7 +32,12 @@ pub(super) struct Trust {
 }
 
 impl Trust {
-    pub(super) fn new(tls: &Tls, verified_with: Arc<NodeCertificates>, chain: &[CertificateDer<'static>], own: &Certificate) -> Self {
+    pub(super) fn new(
+        tls: &Tls,
+        verified_with: Arc<NodeCertificates>,
+        chain: &[CertificateDer<'static>],
+        own: &Certificate,
+    ) -> Self {
         Self { tls: tls.clone(), verified_with, chain: chain.to_vec(), until: own.not_after }
     }
 
@@ -102,7 +107,11 @@ impl AsyncWrite for Stream {
         Pin::new(&mut ready!(self.poll_open(context))?.io).poll_write(context, bytes)
     }
 
-    fn poll_write_vectored(mut self: Pin<&mut Self>, context: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut ready!(self.poll_open(context))?.io).poll_write_vectored(context, slices)
     }
 

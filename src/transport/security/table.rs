@@ -78,6 +78,8 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
             ("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator])),
             ("SetPolicy", ADMIN),
             ("GetPolicy", Roles(&[Portal, Clerk, Auditor, Operator])),
+            ("GetSerialKeys", OBSERVERS),
+            ("RotateSerialKey", ADMIN),
             ("SettleRefund", Roles(&[Clerk])),
             ("ListRefundsDue", BOOKKEEPERS),
             ("ListOrders", BOOKKEEPERS),

@@ -74,6 +74,18 @@ pub(super) fn roots_of(authorities: &[CertificateDer<'static>]) -> Result<Arc<Ro
     Ok(Arc::new(roots))
 }
 
+/// Checks that nodes with these CAs accept a client's certificate chain.
+///
+/// # Errors
+/// Says why they do not.
+pub fn trusts(authorities: &[CertificateDer<'static>], chain: &[CertificateDer<'_>]) -> Result<(), String> {
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots_of(authorities)?, provider()).build();
+    let (verifier, (own, rest)) =
+        (verifier.map_err(|error| error.to_string())?, chain.split_first().ok_or("tls.crt is empty")?);
+    let verified = verifier.verify_client_cert(own, rest, UnixTime::now());
+    verified.map(drop).map_err(|error| format!("the CAs in ca.crt do not accept tls.crt for a client: {error}"))
+}
+
 /// A certificate chain, and the private key of its first certificate.
 #[derive(Clone)]
 pub struct KeyPair(Arc<CertifiedKey>);
@@ -155,7 +167,8 @@ impl NodeCertificates {
         let roots = roots_of(authorities)?;
         let unusable = |error| format!("ca.crt is unusable: {error}");
         let verifier = || WebPkiClientVerifier::builder_with_provider(roots.clone(), provider());
-        let (clients, optional) = (verifier().build().map_err(unusable)?, verifier().allow_unauthenticated().build().map_err(unusable)?);
+        let (clients, optional) =
+            (verifier().build().map_err(unusable)?, verifier().allow_unauthenticated().build().map_err(unusable)?);
         let signatures = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider()).build().map_err(unusable)?;
         let peers = PeerVerifier { cluster: cluster.clone(), roots: roots.clone(), signatures };
         let (own, intermediates, now) = (&pair.0.cert[0], &pair.0.cert[1..], UnixTime::now());
@@ -206,9 +219,20 @@ struct PeerVerifier {
 }
 
 impl PeerVerifier {
-    fn verify(&self, own: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>], now: UnixTime) -> Result<(), rustls::Error> {
+    fn verify(
+        &self,
+        own: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), rustls::Error> {
         let algorithms = provider().signature_verification_algorithms.all;
-        verify_server_cert_signed_by_trust_anchor(&ParsedCertificate::try_from(own)?, &self.roots, intermediates, now, algorithms)?;
+        verify_server_cert_signed_by_trust_anchor(
+            &ParsedCertificate::try_from(own)?,
+            &self.roots,
+            intermediates,
+            now,
+            algorithms,
+        )?;
         Certificate::parse(own).and_then(|peer| peer.check_node_of(&self.cluster)).map_err(rustls::Error::General)
     }
 }

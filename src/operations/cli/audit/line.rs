@@ -6,7 +6,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::domain::{Command, Outcome, PaymentOutcome, SerialRange};
+use crate::domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
+use crate::storage::access::AccessChange;
 use crate::storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use crate::storage::cluster::{ClusterCommand, ClusterOutcome};
 use crate::storage::codec::decode_audit_record;
@@ -59,8 +60,8 @@ pub(super) fn parse_record(line: &str) -> Result<Vec<u8>, LineError> {
     hex::decode(record).map_err(|_| LineError::Malformed)
 }
 
-/// Renders a cluster command, which controls who may join or the feature level. It never includes
-/// a token's secret.
+/// Renders a cluster command, which controls access or the feature level. It never includes the
+/// secret of a token or of a key.
 fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
     let mut told = match command {
         ClusterCommand::IssueToken { token, valid_for_ms, .. } => {
@@ -70,20 +71,47 @@ fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
             json!({ "command": "ADMIT_NODE", "token": hex::encode(token), "joiner": hex::encode(joiner) })
         }
         ClusterCommand::RaiseLevel { level } => json!({ "command": "RAISE_LEVEL", "level": level.0 }),
+        ClusterCommand::ChangeAccess { change, .. } => access_fields(&change),
+        ClusterCommand::RecordRequest { request, .. } => json!({ "command": "RECORD_REQUEST", "request": request.as_str() }),
     };
+    if let Some(caller) = command.caller() {
+        told["caller"] = caller_fields(caller);
+    }
     match outcome {
         ClusterOutcome::TokenIssued { expires_at } => told["expires_at_ms"] = json!(expires_at.0),
         ClusterOutcome::NodeAdmitted { node_id } => told["node_id"] = json!(node_id),
         ClusterOutcome::LevelRaised { level } => told["level_in_force"] = json!(level.0),
         ClusterOutcome::Refused(refusal) => told["refused"] = json!(refusal.name()),
+        ClusterOutcome::Done => {}
     }
     told
+}
+
+fn access_fields(change: &AccessChange) -> Value {
+    match change {
+        AccessChange::CreateKey { id, holder, .. } => {
+            json!({ "command": "CREATE_KEY", "key_id": hex::encode(id), "holder": caller_fields(holder) })
+        }
+        AccessChange::RevokeKey { id } => json!({ "command": "REVOKE_KEY", "key_id": hex::encode(id) }),
+        AccessChange::RevokeCertificate { public_key, revoked } => {
+            json!({ "command": "REVOKE_CERTIFICATE", "public_key": hex::encode(public_key), "holder": caller_fields(&revoked.holder) })
+        }
+    }
+}
+
+fn caller_fields(caller: &Caller) -> Value {
+    let mut fields = json!({ "role": caller.role.name(), "name": caller.name(), "credential": caller.credential.name() });
+    if let Some(prefix) = caller.accounts() {
+        fields["accounts"] = json!(prefix);
+    }
+    fields
 }
 
 fn command(offset: u32, audited: &AuditedCommand) -> Value {
     let mut told = Map::new();
     told.insert("offset".into(), json!(offset));
     told.extend(command_fields(&audited.command));
+    told.extend(audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))));
     let (outcome, more) = outcome_fields(&audited.reply.outcome);
     told.insert("outcome".into(), json!(outcome));
     told.extend(more);
@@ -98,6 +126,7 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
 
 fn command_fields(command: &Command) -> Map<String, Value> {
     let mut fields = object(match command {
+        Command::Attributed(attributed) => command_fields(&attributed.1).into(),
         Command::OpenSeries(terms) => json!({
             "command": "OPEN_SERIES",
             "series": terms.code().as_str(),

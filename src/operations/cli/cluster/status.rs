@@ -58,6 +58,7 @@ impl ClusterPoll {
 
     fn verdict(&self) -> Result<(), Failure> {
         match self.errors.first() {
+            Some((_, first)) if self.statuses.is_empty() && first.code == Code::Denied => Err(first.clone()),
             Some((_, first)) if self.statuses.is_empty() => {
                 Err(Failure::new(Code::Unreachable, "no node responded", &first.next))
             }
@@ -104,12 +105,12 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
-        let is_over = Instant::now() + HEALTH_POLL_INTERVAL >= deadline;
-        if is_good || is_over || !args.wait {
+        let waits = args.wait && !judged.as_ref().is_err_and(|failure| failure.code == Code::Denied);
+        if is_good || !waits || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
             output::print_record(global.output, verdict_record(&look, &judged));
             look.print_problems();
             return match judged {
-                Err(failure) if !is_good && args.wait => Err(Failure::new(
+                Err(failure) if !is_good && waits => Err(Failure::new(
                     Code::TimedOut,
                     format!("not healthy within {}: {}", humantime::format_duration(global.timeout), failure.message),
                     failure.next,
@@ -215,6 +216,7 @@ fn verdict_word(judged: &Result<(), Failure>) -> &'static str {
         Ok(()) => "healthy",
         Err(Code::Degraded) => "degraded",
         Err(Code::Unreachable) => "unreachable",
+        Err(Code::Denied) => "denied",
         Err(_) => "unhealthy",
     }
 }

@@ -23,9 +23,11 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, WEBHOOK_BODY_BYTES_MAX};
 use crate::operations::cli::Global;
 use crate::operations::cli::addresses::WEBHOOK;
+use crate::operations::cli::credentials::{host_of, without_scheme};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record};
 use crate::operations::config::input;
+use crate::transport::security::Dialer;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
@@ -37,8 +39,9 @@ pub(crate) enum WebhookCommand {
         /// File with one JSON object per line, such as
         /// `{"gateway":"midtrans","headers":{},"body":"<original body>"}`
         file: PathBuf,
-        /// Webhook addresses of the nodes, as comma-separated host:port; tried in order
-        #[arg(long, env = WEBHOOK.variable, default_value = WEBHOOK.default, value_delimiter = ',')]
+        /// Webhook addresses of the nodes, as comma-separated host:port; tried in order [default: the
+        /// context's, or 127.0.0.1:7702]
+        #[arg(long, env = WEBHOOK.variable, value_delimiter = ',')]
         webhook: Vec<String>,
     },
 }
@@ -85,7 +88,7 @@ impl Notification {
 
 pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
-    let webhook = WEBHOOK.resolve(&webhook)?;
+    let webhook = Some(WEBHOOK.resolve(&webhook)?).filter(|given| !given.is_empty()).unwrap_or_else(|| global.webhook.clone());
     let unreadable = |error: std::io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
@@ -145,10 +148,10 @@ async fn replay(
 /// Retries until a node returns a status other than 503, or the timeout expires.
 async fn send(global: &Global, addresses: &[String], notice: &Notification) -> Result<(StatusCode, Value), Failure> {
     let deadline = Instant::now() + global.timeout;
-    let mut last = String::new();
+    let (dialer, mut last) = (global.credentials.dialer()?, String::new());
     loop {
         for address in addresses {
-            match timeout_at(deadline, timeout(CLI_ATTEMPT_TIMEOUT, post(address, notice))).await {
+            match timeout_at(deadline, timeout(CLI_ATTEMPT_TIMEOUT, post(address, dialer, notice))).await {
                 Ok(Ok(Ok((StatusCode::SERVICE_UNAVAILABLE, answer)))) => last = format!("{address}: {answer}"),
                 Ok(Ok(Ok(answered))) => return Ok(answered),
                 Ok(Ok(Err(error))) => last = format!("{address}: {error}"),
@@ -170,8 +173,11 @@ async fn send(global: &Global, addresses: &[String], notice: &Notification) -> R
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-async fn post(address: &str, notice: &Notification) -> Result<(StatusCode, Value), AnyError> {
+async fn post(address: &str, dialer: &Dialer, notice: &Notification) -> Result<(StatusCode, Value), AnyError> {
+    // A notification may carry the gateway's token, so an https:// address is never called in plaintext.
+    let address = if matches!(dialer, Dialer::Plaintext) { address } else { without_scheme(address) };
     let stream = timeout(CLI_CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
+    let stream = dialer.secure(stream, host_of(address), false).await?;
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
     let mut request = Request::builder().method(Method::POST).uri(notice.path.as_str()).body(Full::new(notice.body.clone()))?;

@@ -4,18 +4,21 @@
 //! call with an unknown outcome is retried at the next server with the same id, and is reported as
 //! unknown only when the timeout expires.
 
+mod advice;
+
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout, timeout_at};
-use tonic::transport::{Channel, Endpoint};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::metadata::{Ascii, MetadataValue};
+use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Request, Response, Status};
 use tonic_types::StatusExt;
 
+use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice};
+use super::credentials::Credentials;
 use super::exit::{Code, Failure};
 use crate::domain::Refusal;
-use crate::limits::{
-    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT,
-};
+use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
 use crate::transport::peers::{Cause, Fault};
 
 /// Client or admin addresses, and the timeout of the command.
@@ -25,6 +28,7 @@ pub(super) struct Servers {
     /// `--server` or `--admin`, for use in error messages.
     pub(super) flag: &'static str,
     pub(super) timeout: Duration,
+    pub(super) credentials: Credentials,
 }
 
 /// Description of a call, for use in error messages.
@@ -53,6 +57,7 @@ pub(super) struct Attempt {
     address: String,
     channel: Channel,
     timeout: Duration,
+    authorization: Option<MetadataValue<Ascii>>,
 }
 
 impl Attempt {
@@ -69,6 +74,14 @@ impl Attempt {
     pub(super) fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.set_timeout(self.timeout);
+        self.authorize(request)
+    }
+
+    /// Adds the API key, if there is one.
+    pub(super) fn authorize<T>(&self, mut request: Request<T>) -> Request<T> {
+        if let Some(value) = &self.authorization {
+            request.metadata_mut().insert("authorization", value.clone());
+        }
         request
     }
 }
@@ -110,6 +123,7 @@ impl Servers {
         call: &Call,
         send: impl AsyncFn(Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {
+        self.addresses.iter().try_for_each(|address| self.credentials.check(address))?;
         let deadline = Instant::now() + self.timeout;
         let mut told = Attempts::default();
         loop {
@@ -117,11 +131,17 @@ impl Servers {
             told.is_unimplemented = true;
             told.unreachable.clear();
             for address in &self.addresses {
-                let channel = connect(address, deadline).await.map_err(|fault| told.unreachable.push((address.clone(), fault)));
-                let Ok(channel) = channel else { continue };
+                let channel = self.credentials.connect(address, deadline).await;
+                let Ok(channel) = channel.map_err(|fault| told.unreachable.push((address.clone(), fault))) else { continue };
                 connected = true;
                 let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
-                let status = match timeout(within, send(Attempt { address: address.clone(), channel, timeout: within })).await {
+                let attempt = Attempt {
+                    address: address.clone(),
+                    channel,
+                    timeout: within,
+                    authorization: self.credentials.authorization(),
+                };
+                let status = match timeout(within, send(attempt)).await {
                     Ok(Ok(response)) => return Ok(response.into_inner()),
                     Ok(Err(status)) => status,
                     Err(_) => Status::deadline_exceeded("no response in time"),
@@ -130,9 +150,7 @@ impl Servers {
                 match effect_of(&status) {
                     // An earlier attempt may still be in flight, and succeed where this one failed.
                     Effect::None if told.may_have_happened && is_transient_refusal(&status) => {}
-                    // The earlier attempt may have formed the cluster, or have started to before a
-                    // member went down.
-                    Effect::None if told.may_have_happened && is_init_refusal(&status) => {
+                    Effect::None if told.may_have_happened && hides_earlier_attempt(&status) => {
                         return Err(self.give_up(call, told));
                     }
                     Effect::None => return Err(refusal(call, &status)),
@@ -196,26 +214,10 @@ impl Servers {
     }
 }
 
-async fn connect(address: &str, deadline: Instant) -> Result<Channel, Fault> {
-    // Keep-alives detect a server that disappears silently, even while a long stream is idle.
-    let endpoint = Endpoint::from_shared(format!("http://{address}"))
-        .map_err(|_| Fault::new(Cause::Network, "it is not a valid host:port"))?
-        .connect_timeout(CLI_CONNECT_TIMEOUT)
-        .http2_keep_alive_interval(HTTP2_KEEP_ALIVE_INTERVAL)
-        .keep_alive_timeout(HTTP2_KEEP_ALIVE_TIMEOUT);
-    let connected = timeout_at(deadline, endpoint.connect()).await;
-    connected.map_err(|_| Fault::new(Cause::Timeout, "connection timed out"))?.map_err(|error| match endpoint.uri().port() {
-        Some(_) => Fault::of_error(&error),
-        None => Fault::new(Cause::Network, "the address has no port"),
-    })
-}
-
-const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
-const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
-
-/// Whether this is a refusal of `Init`, which does not reveal what an earlier attempt did.
-fn is_init_refusal(status: &Status) -> bool {
-    [ALREADY_INITIALIZED, MEMBERS_INVALID].contains(&reason_of(status).as_str())
+/// Whether the refusal does not reveal what an earlier attempt did. That may have formed the cluster,
+/// or have run before the credentials were revoked.
+fn hides_earlier_attempt(status: &Status) -> bool {
+    [ALREADY_INITIALIZED, MEMBERS_INVALID, "CREDENTIALS_INVALID", "TLS_REQUIRED"].contains(&reason_of(status).as_str())
 }
 
 /// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
@@ -267,77 +269,13 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     Failure::new(code, message, next)
 }
 
-/// Returns the exit code and the next step for a refusal.
-fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
-    match (reason, status) {
-        (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "the cluster already exists: see `stampede status`"),
-        (MEMBERS_INVALID, _) => {
-            (Code::Failed, "nothing was changed: retry when every member is running and correctly configured")
-        }
-        ("CHANGE_IN_PROGRESS", _) => (
-            Code::RefusedForSafety,
-            "only one change can run at a time: check `stampede member list`, and repeat the command that started it",
-        ),
-        ("MEMBER_UNKNOWN", _) => (Code::NotFound, "list the members with `stampede member list`"),
-        ("MEMBERS_FULL", _) => {
-            (Code::RefusedForSafety, "promote or remove a learner, or wait for a token to expire: see `stampede member list`")
-        }
-        ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "watch it catch up with `stampede member list`, then retry"),
-        ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "restore the unreachable members first: see `stampede member list`"),
-        ("ADDRESS_IN_USE", _) => (Code::RefusedForSafety, "choose another address: see `stampede member list`"),
-        ("MEMBER_RUNNING", _) => (Code::RefusedForSafety, "stop that node, then repeat this command"),
-        ("LEDGERS_DISAGREE", _) => (Code::RefusedForSafety, "follow the runbook of the alert StampedeLedgersDisagree"),
-        ("LEVEL_UNSUPPORTED" | "LEVEL_TOO_LOW", _) => (Code::RefusedForSafety, "see `stampede upgrade status`"),
-        ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer stamps"),
-        ("SERIES_UNKNOWN", _) => (Code::NotFound, "list the series with `stampede series list`"),
-        ("ORDER_ID_REUSED" | "SERIES_REUSED", _) => {
-            (Code::Failed, "the id belongs to a different request: look it up, or choose a new id")
-        }
-        ("OTHER_SERIAL_KEY" | "SERIAL_KEY_MISSING", _) => (
-            Code::RefusedForSafety,
-            "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
-        ),
-        ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
-        ("PAYMENT_ID_REUSED", _) => {
-            (Code::Failed, "look it up with `stampede payment get`; a different payment needs a different --payment-id")
-        }
-        ("PAYMENT_UNKNOWN", _) => {
-            (Code::NotFound, "the payment was not recorded, or has a different id: see `stampede payment list`")
-        }
-        ("ORDER_UNKNOWN", _) => (Code::NotFound, "check the id; `stampede order list` shows all orders"),
-        ("REFUND_REUSED", _) => (
-            Code::Failed,
-            "it was already settled differently: check your books, because if you also paid it out, it was refunded twice",
-        ),
-        ("REFUND_UNKNOWN", _) => (Code::NotFound, "list the refunds due with `stampede refund list`"),
-        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; look up the amount with `stampede refund list`"),
-        ("ORDER_NOT_ISSUED" | "ORDER_VOIDED" | "ORDER_EXPIRED", _) => {
-            (Code::Failed, "check the order's state with `stampede order get`")
-        }
-        ("ORDER_ISSUED", _) => (Code::Failed, "the order is paid: `stampede order void` shows what would be lost and voids it"),
-        ("ORDER_STAMPED" | "VOID_WINDOW_CLOSED", _) => {
-            (Code::Failed, "the order can no longer be voided; its stamps remain valid")
-        }
-        ("ORDER_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
-        ("POLICY_VERSION_REUSED" | "POLICY_VERSION_SKIPPED", _) => {
-            (Code::Failed, "another operator may have changed the policy; check `stampede settings get`")
-        }
-        ("POSITION_AHEAD" | "POSITION_GONE", _) => {
-            (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
-        }
-        (_, GrpcCode::NotFound) => (Code::NotFound, "check the id"),
-        (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct that value; --help shows what is accepted"),
-        _ => (Code::Failed, "nothing was changed; see `stampede status`"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn servers(addresses: &[&str]) -> Servers {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
-        Servers { addresses, flag: "--server", timeout: Duration::from_secs(60) }
+        Servers { addresses, flag: "--server", timeout: Duration::from_secs(60), credentials: Credentials::default() }
     }
 
     /// A call that ends by timing out gets enough time for its attempts on a busy machine; any other
@@ -415,6 +353,7 @@ mod tests {
             ("REFUND_REUSED", Code::Failed),
             (ALREADY_INITIALIZED, Code::OutcomeUnknown),
             (MEMBERS_INVALID, Code::OutcomeUnknown),
+            ("CREDENTIALS_INVALID", Code::OutcomeUnknown),
             ("ORDER_ID_REUSED", Code::Failed),
         ];
         futures_util::future::join_all(table.map(async |(reason, expected)| {

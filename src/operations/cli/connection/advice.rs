@@ -1,0 +1,77 @@
+//! Exit code and next step for each reason that a node gives for a refusal.
+
+use tonic::Code as GrpcCode;
+
+use crate::operations::exit::Code;
+
+pub(super) const ALREADY_INITIALIZED: &str = "ALREADY_INITIALIZED";
+pub(super) const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
+
+pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
+    match (reason, status) {
+        (ALREADY_INITIALIZED, _) => (Code::RefusedForSafety, "the cluster already exists: see `stampede status`"),
+        (MEMBERS_INVALID, _) => {
+            (Code::Failed, "nothing was changed: retry when every member is running and correctly configured")
+        }
+        ("CHANGE_IN_PROGRESS", _) => (
+            Code::RefusedForSafety,
+            "only one change can run at a time: check `stampede member list`, and repeat the command that started it",
+        ),
+        ("TLS_REQUIRED", _) => (Code::Denied, "pass --tls-dir, or choose a context with `stampede context use`"),
+        ("CREDENTIALS_INVALID", _) => (Code::Denied, "pass a client's --tls-dir or an --api-key-file: see docs/security.md"),
+        ("NOT_PERMITTED", _) => (Code::Denied, "use the credentials of a role that may do this: see docs/security.md"),
+        ("KEYS_FULL", _) => {
+            (Code::RefusedForSafety, "revoke the keys that are unused, or replace the CA: see `stampede key list`")
+        }
+        ("MEMBER_UNKNOWN", _) => (Code::NotFound, "list the members with `stampede member list`"),
+        ("MEMBERS_FULL", _) => {
+            (Code::RefusedForSafety, "promote or remove a learner, or wait for a token to expire: see `stampede member list`")
+        }
+        ("MEMBER_BEHIND", _) => (Code::RefusedForSafety, "watch it catch up with `stampede member list`, then retry"),
+        ("QUORUM_AT_RISK", _) => (Code::RefusedForSafety, "restore the unreachable members first: see `stampede member list`"),
+        ("ADDRESS_IN_USE", _) => (Code::RefusedForSafety, "choose another address: see `stampede member list`"),
+        ("MEMBER_RUNNING", _) => (Code::RefusedForSafety, "stop that node, then repeat this command"),
+        ("LEDGERS_DISAGREE", _) => (Code::RefusedForSafety, "follow the runbook of the alert StampedeLedgersDisagree"),
+        ("LEVEL_UNSUPPORTED" | "LEVEL_TOO_LOW", _) => (Code::RefusedForSafety, "see `stampede upgrade status`"),
+        ("STOCK_EXHAUSTED", _) => (Code::Failed, "open another series with `stampede series open`, or order fewer stamps"),
+        ("SERIES_UNKNOWN", _) => (Code::NotFound, "list the series with `stampede series list`"),
+        ("ORDER_ID_REUSED" | "SERIES_REUSED", _) => {
+            (Code::Failed, "the id belongs to a different request: look it up, or choose a new id")
+        }
+        ("OTHER_SERIAL_KEY" | "SERIAL_KEY_MISSING", _) => (
+            Code::RefusedForSafety,
+            "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
+        ),
+        ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
+        ("PAYMENT_ID_REUSED", _) => {
+            (Code::Failed, "look it up with `stampede payment get`; a different payment needs a different --payment-id")
+        }
+        ("PAYMENT_UNKNOWN", _) => {
+            (Code::NotFound, "the payment was not recorded, or has a different id: see `stampede payment list`")
+        }
+        ("ORDER_UNKNOWN", _) => (Code::NotFound, "check the id; `stampede order list` shows all orders"),
+        ("REFUND_REUSED", _) => (
+            Code::Failed,
+            "it was already settled differently: check your books, because if you also paid it out, it was refunded twice",
+        ),
+        ("REFUND_UNKNOWN", _) => (Code::NotFound, "list the refunds due with `stampede refund list`"),
+        ("REFUND_AMOUNT_WRONG", _) => (Code::Failed, "nothing was settled; look up the amount with `stampede refund list`"),
+        ("ORDER_NOT_ISSUED" | "ORDER_VOIDED" | "ORDER_EXPIRED", _) => {
+            (Code::Failed, "check the order's state with `stampede order get`")
+        }
+        ("ORDER_ISSUED", _) => (Code::Failed, "the order is paid: `stampede order void` shows what would be lost and voids it"),
+        ("ORDER_STAMPED" | "VOID_WINDOW_CLOSED", _) => {
+            (Code::Failed, "the order can no longer be voided; its stamps remain valid")
+        }
+        ("ORDER_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
+        ("POLICY_VERSION_REUSED" | "POLICY_VERSION_SKIPPED", _) => {
+            (Code::Failed, "another operator may have changed the policy; check `stampede settings get`")
+        }
+        ("POSITION_AHEAD" | "POSITION_GONE", _) => {
+            (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
+        }
+        (_, GrpcCode::NotFound) => (Code::NotFound, "check the id"),
+        (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct that value; --help shows what is accepted"),
+        _ => (Code::Failed, "nothing was changed; see `stampede status`"),
+    }
+}

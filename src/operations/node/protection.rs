@@ -1,0 +1,146 @@
+//! A node's certificates and gateway secrets, and the protection of each port that follows from them.
+
+use std::io;
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use tokio::net::{TcpListener, UnixListener};
+
+use super::read_gateway_secrets;
+use super::reload::{self, Files};
+use crate::operations::config::Config;
+use crate::operations::exit::{Code, Failure};
+use crate::operations::metrics::{Reloaded, SecurityStats};
+use crate::operations::{gateway_secrets, tls_dir};
+use crate::storage::RocksLedger;
+use crate::transport::Listener;
+use crate::transport::gateways::SharedSecrets;
+use crate::transport::security::{Acceptor, Access, Dialer, HttpsCertificate, Port, Tls};
+
+/// Reads the node's own certificates, and the webhook port's.
+///
+/// # Errors
+/// Names the key, the file and the problem.
+pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
+    let refused = |key: &'static str| {
+        move |problem| {
+            Failure::new(Code::Configuration, format!("{key}: {problem}"), "see `stampede cert inspect` and docs/security.md")
+        }
+    };
+    let node = config.security.tls_dir.as_deref().map(tls_dir::of_node).transpose().map_err(refused("security.tls_dir"))?;
+    let webhook = config.gateways.tls_dir.as_deref().map(tls_dir::key_pair).transpose().map_err(refused("gateways.tls_dir"))?;
+    let webhook = webhook.map(|pair| Arc::new(ArcSwap::from_pointee(HttpsCertificate::from(&pair))));
+    Ok(SecurityStats::new(node.map(|node| Tls::new(node, config.security.tls)), webhook))
+}
+
+pub(super) struct Protection {
+    pub(super) gateway_secrets: SharedSecrets,
+    pub(super) stats: Arc<SecurityStats>,
+}
+
+impl Protection {
+    /// Reads the files, and reloads them for as long as the runtime lives.
+    pub(super) fn watch(config: &Config) -> Result<Self, Failure> {
+        let gateways = config.gateways.clone();
+        let secret_files =
+            Files::new([&gateways.midtrans_keys_file, &gateways.xendit_tokens_file].into_iter().flatten().cloned());
+        let in_folder =
+            |folder: &Option<PathBuf>| folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at));
+        let (node_files, webhook_files) = (in_folder(&config.security.tls_dir), in_folder(&gateways.tls_dir));
+        let hangups = reload::hangups()?;
+        let gateway_secrets = SharedSecrets::new(Arc::new(read_gateway_secrets(config)?).into());
+        let stats = Arc::new(read_certificates(config)?);
+
+        let secrets = gateway_secrets.clone();
+        reload::watch(Reloaded::GatewaySecrets, secret_files, hangups, stats.clone(), move || {
+            let new = gateway_secrets::read(&gateways)?;
+            let (files, midtrans, xendit) = (Reloaded::GatewaySecrets.name(), new.midtrans.len(), new.xendit.len());
+            secrets.store(Arc::new(new));
+            tracing::info!(
+                event = "reloaded",
+                files,
+                midtrans,
+                xendit,
+                "gateway secrets reloaded; other settings need a restart"
+            );
+            Ok(())
+        });
+        if let Some(((files, folder), tls)) = node_files.zip(stats.node.clone()) {
+            reload::watch(Reloaded::NodeCertificates, files, reload::hangups()?, stats.clone(), move || {
+                tls.replace(tls_dir::of_node(&folder)?).map_err(|problem| tls_dir::within(&folder, &problem))?;
+                tracing::info!(event = "reloaded", files = Reloaded::NodeCertificates.name(), "certificates reloaded");
+                Ok(())
+            });
+        }
+        if let Some(((files, folder), certificate)) = webhook_files.zip(stats.webhook.clone()) {
+            reload::watch(Reloaded::WebhookCertificate, files, reload::hangups()?, stats.clone(), move || {
+                certificate.store(Arc::new((&tls_dir::key_pair(&folder)?).into()));
+                tracing::info!(event = "reloaded", files = Reloaded::WebhookCertificate.name(), "certificate reloaded");
+                Ok(())
+            });
+        }
+        Ok(Self { gateway_secrets, stats })
+    }
+
+    pub(super) fn dialer(&self) -> Dialer {
+        Dialer::of_node(self.stats.node.as_ref())
+    }
+
+    pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, ledger: &RocksLedger) -> Listener {
+        let (tls, denials) = (self.stats.node.as_ref(), self.stats.denials.clone());
+        let access = Access::new(config.security.enforces_roles(), tls, ledger.clone(), denials);
+        Listener { acceptor: self.acceptor(port), access, ..tcp.into() }
+    }
+
+    pub(super) fn metrics(&self, tcp: TcpListener, config: &Config) -> Listener {
+        let acceptor = if config.security.metrics_tls { self.acceptor(Port::Http) } else { Acceptor::Plaintext };
+        Listener { acceptor, ..tcp.into() }
+    }
+
+    pub(super) fn webhook(&self, tcp: TcpListener, config: &Config) -> Listener {
+        let acceptor = match &self.stats.webhook {
+            Some(certificate) => Acceptor::Https(certificate.clone(), self.stats.denials.clone()),
+            None if config.gateways.tls => self.acceptor(Port::Http),
+            None => Acceptor::Plaintext,
+        };
+        Listener { acceptor, ..tcp.into() }
+    }
+
+    fn acceptor(&self, port: Port) -> Acceptor {
+        self.stats.node.clone().map_or(Acceptor::Plaintext, |tls| Acceptor::Node(tls, port, self.stats.denials.clone()))
+    }
+}
+
+/// The file of the local socket, which is removed when this is dropped.
+pub(super) struct SocketFile(PathBuf);
+
+impl SocketFile {
+    /// Returns the file, the socket and its owner.
+    pub(super) fn bind(path: PathBuf) -> Result<(Self, (UnixListener, u32)), Failure> {
+        let bound = bind_socket(&path).map_err(|error| {
+            let message = format!("listen.local_socket: cannot listen on {}: {error}", path.display());
+            Failure::new(Code::Failed, message, "set it to an unused path of at most 107 bytes, in a folder of the node's user")
+        })?;
+        Ok((Self(path), bound))
+    }
+}
+
+fn bind_socket(path: &Path) -> io::Result<(UnixListener, u32)> {
+    let is_socket = path.symlink_metadata().is_ok_and(|stat| stat.file_type().is_socket());
+    // A killed node leaves its socket behind.
+    if is_socket && std::os::unix::net::UnixStream::connect(path).is_err() {
+        std::fs::remove_file(path)?;
+    }
+    let socket = UnixListener::bind(path)?;
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
+    Ok((socket, path.metadata()?.uid()))
+}
+
+impl Drop for SocketFile {
+    fn drop(&mut self) {
+        // The next start removes what is left.
+        let _ = std::fs::remove_file(&self.0);
+    }
+}
