@@ -44,6 +44,9 @@ CARGO_MUTANTS := $(CACHE)/tools/bin/cargo-mutants
 # The S3 server of the backup tests.
 SEAWEEDFS_VERSION := 4.18
 SEAWEEDFS := $(CACHE)/seaweedfs-$(SEAWEEDFS_VERSION)
+# The stock client of the TLS tests.
+GRPCURL_VERSION := 1.9.3
+GRPCURL := $(CACHE)/grpcurl-$(GRPCURL_VERSION)
 PYTHON_TOOLS := $(CACHE)/tools/python
 PYTHON_SOURCES := tests/compatibility/record_rust_paths.py
 
@@ -68,7 +71,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
-.PHONY: report-check build release image dist install-check setup libclang prometheus seaweedfs drill-tools
+.PHONY: report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -95,10 +98,10 @@ check: setup ## Type-check everything, tests too: the fastest feedback
 unit: setup ## Run the unit tests (TEST=consensus:: for those whose names contain that)
 	$(CARGO) test $(ALL) --lib $(TEST)
 
-test: setup prometheus seaweedfs drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
+test: setup prometheus seaweedfs grpcurl drill-tools ## Run every test (TEST=name, or TEST="--test cluster name")
 	@# The drill tests run the stampede program, which cargo builds only for a test of its own package.
 	$(CARGO) test $(ALL) --no-run --test tidy
-	PATH="$(SEAWEEDFS)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
+	PATH="$(SEAWEEDFS)/bin:$(GRPCURL)/bin:$$PATH" $(CARGO) test $(ALL) --no-fail-fast $(TEST)
 
 demo: build ## Three nodes on this machine until Ctrl-C, with what to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)
@@ -232,7 +235,10 @@ prometheus:
 	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
 
 seaweedfs:
-	@.ci/prebuilt-seaweedfs $(SEAWEEDFS_VERSION) $(SEAWEEDFS) || true
+	@.ci/prebuilt-tool seaweedfs $(SEAWEEDFS_VERSION) $(SEAWEEDFS) weed version || true
+
+grpcurl:
+	@.ci/prebuilt-tool grpcurl $(GRPCURL_VERSION) $(GRPCURL) grpcurl -version || true
 
 # For network faults in namespaces, and for disk faults.
 drill-tools:

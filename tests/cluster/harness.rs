@@ -44,7 +44,9 @@ pub(crate) struct Cluster {
     /// By node id less one; `None` while it is not running.
     processes: Vec<Option<Child>>,
     /// `--set` of every node: `key=value`.
-    settings: Vec<String>,
+    pub(crate) settings: Vec<String>,
+    /// The `--tls-dir` of commands that name none.
+    pub(crate) tls_dir: Option<PathBuf>,
 }
 
 impl Drop for Cluster {
@@ -98,7 +100,7 @@ impl Cluster {
     pub(crate) fn new(nodes: usize) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let processes = (0..nodes).map(|_| None).collect();
-        let cluster = Self { folder, ports: free_ports(nodes), processes, settings: Vec::new() };
+        let cluster = Self { folder, ports: free_ports(nodes), processes, settings: Vec::new(), tls_dir: None };
         cluster.write_key("07");
         fs::write(cluster.folder.path().join("xendit.tokens"), XENDIT_TOKEN).unwrap();
         fs::write(cluster.folder.path().join("shared.toml"), cluster.shared_config()).unwrap();
@@ -245,10 +247,8 @@ impl Cluster {
     /// Starts an operator command in the background.
     pub(crate) fn spawn_command(&self, args: &[&str]) -> BackgroundCommand {
         let stderr_path = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
-        let child = Command::new(env!("CARGO_BIN_EXE_stampede"))
+        let child = self.client()
             .args(args)
-            .env("STAMPEDE_SERVER", self.list(|ports| ports.client))
-            .env("STAMPEDE_ADMIN", self.list(|ports| ports.admin))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(fs::File::create(&stderr_path).unwrap())
@@ -411,20 +411,22 @@ impl Cluster {
         all.join(",")
     }
 
+    fn client(&self) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+        command.env("STAMPEDE_SERVER", self.list(|ports| ports.client)).env("STAMPEDE_ADMIN", self.list(|ports| ports.admin));
+        command.env("STAMPEDE_CONTEXT", "none").env("STAMPEDE_TLS_DIR", self.tls_dir.clone().unwrap_or_default());
+        command
+    }
+
     /// Runs a command that may ask every node.
     pub(crate) fn stampede(&self, args: &[&str]) -> Output {
-        Command::new(env!("CARGO_BIN_EXE_stampede"))
-            .args(args)
-            .env("STAMPEDE_SERVER", self.list(|ports| ports.client))
-            .env("STAMPEDE_ADMIN", self.list(|ports| ports.admin))
-            .output()
-            .unwrap()
+        self.client().args(args).output().unwrap()
     }
 
     /// Runs a command of an operator that asks this node alone.
     pub(crate) fn stampede_at(&self, node: u64, args: &[&str]) -> Output {
         let admin = self.admin_address(node);
-        Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).args(["--admin", &admin]).output().unwrap()
+        self.client().args(args).args(["--admin", &admin]).output().unwrap()
     }
 
     /// Runs a command that must succeed, at node `at` if given, and parses its output.

@@ -14,6 +14,7 @@ mod lifecycle;
 mod membership;
 mod operating;
 mod rejoin;
+mod security;
 mod september_2024;
 mod start;
 mod supervised;

@@ -1,0 +1,95 @@
+//! `cert`, `context`, and the rules of the configuration.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Command, Output};
+
+use serde_json::json;
+
+use super::{assert_ok, assert_refused, configured, repository_file, secure};
+use crate::harness::Cluster;
+
+/// Runs a command line in the cluster's folder, which also holds the contexts.
+fn run(cluster: &Cluster, line: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+    command.args(line.split_whitespace()).args(["-o", "json"]).current_dir(cluster.path(""));
+    command.env_remove("STAMPEDE_CONTEXT").env("STAMPEDE_CONTEXTS_FILE", cluster.path("contexts.toml")).output().unwrap()
+}
+
+#[test]
+fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
+    let (cluster, manual) = (Cluster::new(1), repository_file("docs/security.md"));
+    let lines: Vec<_> = manual.split("```").nth(1).unwrap().lines().filter_map(|line| line.strip_prefix("stampede ")).collect();
+    let outputs: Vec<_> = lines.iter().map(|line| assert_ok(&run(&cluster, line))).collect();
+    assert_eq!(outputs[3][0]["admin"], json!(["node1.example:7703", "node2.example:7703", "node3.example:7703"]));
+    let shown = assert_ok(&run(&cluster, "cert inspect certs/node2.example certs/admin-ops/tls.crt"));
+    let identities: Vec<_> = shown.as_array().unwrap().iter().map(|row| &row["identity"]).collect();
+    assert_eq!(identities, ["spiffe://prod/node", "CA spiffe://prod", "spiffe://prod/admin/ops"]);
+    assert_eq!(shown[0]["hosts"], json!(["127.0.0.1", "::1", "localhost", "node2.example"]));
+
+    let keys = || ["ca.key", "node1.example/tls.key", "admin-ops/tls.key"].map(|name| cluster.path(&format!("certs/{name}")));
+    assert!(keys().iter().all(|key| key.metadata().unwrap().permissions().mode() & 0o777 == 0o600));
+    let before = keys().map(|key| fs::read(key).unwrap());
+    lines[..3].iter().for_each(|line| assert_refused(&run(&cluster, line), 5, "already exists"));
+    for (line, code, cause) in [
+        ("cert create-node node4.example:7700", 2, "without a scheme or a port"),
+        ("cert create-node ../node", 2, "DNS name"),
+        ("cert create-client root ops", 2, "must be one of portal, gateway"),
+        ("cert create-client admin a/b", 2, "a-z"),
+        ("cert create-client admin new --valid-for 365", 2, "with a unit"),
+        ("cert create-client admin new --dir nowhere", 1, "create-ca"),
+        ("cert inspect certs/ca.key", 12, "contains no certificate"),
+        ("cert inspect /dev/zero", 12, "not a file of at most"),
+    ] {
+        assert_refused(&run(&cluster, line), code, cause);
+    }
+    assert_eq!(keys().map(|key| fs::read(key).unwrap()), before);
+
+    let renewed = assert_ok(&run(&cluster, "cert create-node NODE1.example. --overwrite --valid-for 50years"));
+    assert_eq!(renewed[0]["expires_at_ms"], outputs[0][0]["expires_at_ms"], "it ends with its CA");
+    fs::write(&keys()[1], &before[1]).unwrap();
+    assert_refused(&run(&cluster, "cert inspect certs/node1.example"), 12, "tls.key is not the key of tls.crt");
+}
+
+#[test]
+fn context_replaces_all_flags() {
+    let (cluster, ca) = secure(1);
+    let (server, admin) = (cluster.client_address(1), cluster.admin_address(1));
+    assert_refused(&run(&cluster, "context set prod --tls-dir nowhere"), 4, "nowhere/ca.crt");
+    assert_ok(&run(&cluster, &format!("context set prod --server https://{server} --admin {admin} --tls-dir certs/admin-ops")));
+    assert_ok(&run(&cluster, "key create portal shop --file shop.key"));
+    assert_ok(&run(&cluster, &format!("context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file shop.key")));
+    assert_ok(&run(&cluster, "order place --series CPN"));
+    assert_refused(&run(&cluster, "order place --series CPN --context shop"), 4, "portal shop may");
+    assert_ok(&run(&cluster, "context use shop"));
+    assert_ok(&run(&cluster, "order place --series CPN --account shop.1"));
+    assert_ok(&run(&cluster, &format!("refund list --tls-dir {}", ca.client("clerk", "desk"))));
+    assert_refused(&run(&cluster, &format!("status --context none --admin {admin}")), 4, "requires TLS");
+    assert_refused(&run(&cluster, "status --context prdo"), 7, "no context \"prdo\"");
+    assert_eq!(assert_ok(&run(&cluster, "context delete shop"))[0]["current"], false);
+    fs::write(cluster.path("contexts.toml"), "current = ").unwrap();
+    assert_refused(&run(&cluster, &format!("status --admin {admin}")), 9, "contexts.toml");
+    assert_ok(&run(&cluster, "version"));
+}
+
+#[test]
+fn listener_beyond_loopback_needs_tls_and_roles_or_insecure() {
+    let (cluster, _ca) = configured(1);
+    let validate = |settings: &str| {
+        let settings: String = settings.split_whitespace().map(|setting| format!(" --set {setting}")).collect();
+        run(&cluster, &format!("config validate --config shared.toml --config node-1.toml --set listen.admin=0.0.0.0:1{settings}"))
+    };
+    for (settings, code, said) in [
+        ("", 9, "require TLS with security.tls_dir"),
+        ("security.insecure=true", 0, "neither encrypted nor authenticated"),
+        ("security.tls_dir=tls", 0, "is valid"),
+        ("security.tls_dir=tls security.tls=prefer", 9, "accepts plaintext"),
+        ("security.tls_dir=tls security.roles=open", 9, "callers without credentials"),
+        ("security.tls_dir=tls security.tls=accept security.insecure=true", 0, "accepts plaintext"),
+        ("security.tls=accept security.insecure=true", 9, "requires security.tls_dir"),
+        ("security.tls_dir=certs/admin-ops", 9, "is not a node's"),
+        ("security.tls_dir=certs", 9, "cannot read certs/tls.crt"),
+    ] {
+        assert_refused(&validate(settings), code, said);
+    }
+}

@@ -1,0 +1,109 @@
+//! API keys, revocation, the local socket, and a stock client.
+
+use std::fs;
+use std::io::Read as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
+
+use super::roles::audit;
+use super::{assert_ok, assert_refused, repository_file, run_as, secure, sell};
+use crate::harness::{XENDIT_TOKEN, until};
+use crate::support::skip;
+
+#[test]
+fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
+    let (mut cluster, ca) = secure(3);
+    let (file, anonymous, holder) = (cluster.path("books.key").display().to_string(), ca.anonymous(), ca.client("auditor", "pem"));
+    let created = cluster.json(None, &["key", "create", "auditor", "books", "--file", &file]);
+    let key = fs::read_to_string(&file).unwrap().trim().to_owned();
+    assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+    assert_refused(&cluster.stampede(&["key", "create", "auditor", "books", "--file", &file]), 5, "already exists");
+    until("all nodes know the key", || cluster.same_digest());
+    let credentials = [&["--tls-dir", &anonymous, "--api-key-file", &file][..], &["--tls-dir", &holder]];
+    let follower = cluster.admin_address(cluster.until_leader() % 3 + 1);
+    let streams = credentials.map(|flags| cluster.spawn_command(&[&["events", "--admin", &follower], flags].concat()));
+    let watching = |node| cluster.metric(node, "stampede_grpc_requests_in_flight{method=\"WatchLedger\"}").unwrap_or(0);
+    until("both streams are open", || cluster.nodes().into_iter().map(watching).sum::<u64>() == 2);
+
+    let wrong = cluster.path("wrong.key").display().to_string();
+    fs::write(&wrong, format!("{}{}", &key[..key.len() - 1], if key.ends_with('0') { '1' } else { '0' })).unwrap();
+    assert_refused(&run_as(&cluster, &anonymous, &["series", "list", "--api-key-file", &wrong]), 4, "the API key is unknown");
+    assert_refused(&cluster.stampede(&["key", "revoke", "0000000000000000"]), 7, "KEY_UNKNOWN");
+    cluster.json(None, &["key", "revoke", created["id"].as_str().unwrap()]);
+    cluster.json(None, &["key", "revoke", "--certificate", &holder]);
+    for stream in streams {
+        let (code, said) = stream.wait();
+        assert!(code == Some(4) && said.contains("revoked"), "{code:?}: {said}");
+    }
+    assert_refused(&cluster.stampede(&["key", "revoke", "--certificate", &ca.folder("localhost")]), 2, "replace the CA");
+
+    cluster.kill(1);
+    cluster.start(1);
+    cluster.until_started(1);
+    until("all nodes know the revocations", || cluster.same_digest());
+    for (node, flags) in cluster.nodes().into_iter().flat_map(|node| credentials.map(|flags| (node, flags))) {
+        assert_refused(&cluster.stampede_at(node, &[&["status"], flags].concat()), 4, "revoked");
+    }
+    let listed = cluster.json(None, &["key", "list"]);
+    assert_eq!(listed.as_array().unwrap().iter().filter(|row| row["revoked"] == true).count(), 2, "{listed}");
+
+    let bundle = cluster.path("bundle.tgz");
+    cluster.json(None, &["debug", "bundle", "--unredacted", "--metrics-apart", "100ms", "--file", bundle.to_str().unwrap()]);
+    let mut kept = Vec::new();
+    flate2::read::GzDecoder::new(fs::File::open(bundle).unwrap()).read_to_end(&mut kept).unwrap();
+    let history = serde_json::to_string(&audit(&cluster, &ca.folder("admin-ops"))).unwrap();
+    assert!(history.contains("CREATE_KEY") && history.contains("REVOKE_CERTIFICATE"));
+    let pages = cluster.nodes().into_iter().map(|node| cluster.log(node) + &cluster.http(node, "/metrics").unwrap().1);
+    let kept = pages.collect::<String>() + &String::from_utf8_lossy(&kept) + &history + &listed.to_string();
+    let private_key = fs::read_to_string(cluster.path("tls/tls.key")).unwrap();
+    for secret in [&key[30..key.len() - 1], private_key.lines().nth(2).unwrap(), XENDIT_TOKEN, &"07".repeat(32)] {
+        assert!(!kept.contains(secret), "{secret}");
+    }
+}
+
+#[test]
+fn local_socket_gives_access_when_all_credentials_are_lost() {
+    let (mut cluster, ca) = secure(1);
+    cluster.json(None, &["key", "revoke", "--certificate", &ca.folder("admin-ops")]);
+    assert_refused(&cluster.stampede(&["key", "list"]), 4, "revoked");
+    let (socket, file) = (cluster.data_dir(1).join("admin.sock"), cluster.path("rescue.key").display().to_string());
+    assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    cluster.tls_dir = None;
+    cluster.json(None, &["key", "create", "admin", "rescue", "--file", &file, "--admin", &format!("unix:{}", socket.display())]);
+    assert_ok(&run_as(&cluster, &ca.anonymous(), &["key", "list", "--api-key-file", &file]));
+    let lines = audit(&cluster, &ca.client("auditor", "books"));
+    assert!(lines.iter().any(|line| line["cluster"]["caller"]["credential"] == "local_socket"));
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success() && !socket.exists());
+}
+
+#[test]
+fn portal_key_can_own_the_accounts_from_before_roles() {
+    let (cluster, ca) = secure(1);
+    sell(&cluster);
+    let order = cluster.json(None, &["order", "list"])[0]["order_id"].as_str().unwrap().to_owned();
+    for (name, accounts, code) in [("all", "", 0), ("some", "cl", 0), ("others", "web-", 7)] {
+        let saved = cluster.path(name);
+        fs::write(&saved, cluster.stampede(&["key", "create", "portal", name, "--accounts", accounts]).stdout).unwrap();
+        let got = run_as(&cluster, &ca.anonymous(), &["order", "get", &order, "--api-key-file", saved.to_str().unwrap()]);
+        assert_refused(&got, code, "");
+    }
+}
+
+#[test]
+fn grpcurl_connects_as_the_manual_says() {
+    if Command::new("grpcurl").arg("-version").output().is_err() {
+        return skip("grpcurl");
+    }
+    let (cluster, ca) = secure(1);
+    cluster.json(None, &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()]);
+    let manual = repository_file("docs/security.md");
+    let example = manual.split("```sh\n").find(|block| block.starts_with("grpcurl")).unwrap().split("```").next().unwrap();
+    let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
+    let (header, folder) = (r#"-H "authorization: Bearer $(cat shop.key)""#, ca.client("portal", "shop"));
+    let run = |script: &str| Command::new("sh").args(["-c", script]).current_dir(cluster.path("")).output().unwrap();
+    assert_refused(&run(&with_key.replace(header, "")), 64 + 16, "needs a client certificate or an API key");
+    for script in [with_key.replace(header, &format!("-cert {folder}/tls.crt -key {folder}/tls.key")), with_key] {
+        assert!(assert_ok(&run(&script)).to_string().contains("20000"));
+    }
+}

@@ -1,0 +1,144 @@
+//! TLS, roles and API keys, over real connections to real nodes.
+
+mod commands;
+mod connections;
+mod keys;
+mod roles;
+mod rotation;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use http_body_util::Full;
+use hyper_util::client::legacy::connect::HttpConnector;
+use serde_json::Value;
+use stampede::operations::tls_dir;
+use stampede::transport::peers::Fault;
+use stampede::transport::security::{Connector, Dialer};
+use tonic::codegen::Service as _;
+use tonic::transport::Endpoint;
+use tonic::{Code, Status};
+
+use crate::harness::{Cluster, until};
+
+/// A CA in a folder, made with the product's commands.
+struct Ca(PathBuf);
+
+impl Ca {
+    fn new(folder: PathBuf, cluster: &str) -> Self {
+        let ca = Self(folder);
+        ca.cert(&["create-ca", cluster]);
+        ca
+    }
+
+    fn cert(&self, args: &[&str]) {
+        let output = Command::new(env!("CARGO_BIN_EXE_stampede")).arg("cert").args(args).arg("--dir").arg(&self.0).output();
+        assert_ok(&output.unwrap());
+    }
+
+    fn folder(&self, name: &str) -> String {
+        self.0.join(name).display().to_string()
+    }
+
+    fn node(&self, host: &str) -> String {
+        self.cert(&["create-node", host]);
+        self.folder(host)
+    }
+
+    fn client(&self, role: &str, name: &str) -> String {
+        self.cert(&["create-client", role, name]);
+        self.folder(&format!("{role}-{name}"))
+    }
+
+    /// A folder that only trusts this CA.
+    fn anonymous(&self) -> String {
+        self.0.display().to_string()
+    }
+
+    /// Makes another CA's client trust this one's servers.
+    fn trusted_by(&self, folder: String) -> String {
+        fs::copy(self.0.join("ca.crt"), Path::new(&folder).join("ca.crt")).unwrap();
+        folder
+    }
+}
+
+/// Configures nodes that share the link `tls` to their folder, and commands that are an admin's.
+fn configured(nodes: usize) -> (Cluster, Ca) {
+    let mut cluster = Cluster::new(nodes);
+    let ca = Ca::new(cluster.path("certs"), "test");
+    std::os::unix::fs::symlink(ca.node("localhost"), cluster.path("tls")).unwrap();
+    cluster.settings = vec![format!("security.tls_dir={}", cluster.path("tls").display()), "security.metrics_tls=false".to_owned()];
+    cluster.tls_dir = Some(ca.client("admin", "ops").into());
+    (cluster, ca)
+}
+
+fn start(cluster: &mut Cluster) {
+    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
+    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    cluster.form();
+    until("all nodes have the series", || cluster.same_digest());
+}
+
+fn secure(nodes: usize) -> (Cluster, Ca) {
+    let (mut cluster, ca) = configured(nodes);
+    start(&mut cluster);
+    (cluster, ca)
+}
+
+/// Runs a command with the credentials in `folder`.
+fn run_as(cluster: &Cluster, folder: &str, args: &[&str]) -> Output {
+    cluster.stampede(&[args, &["--tls-dir", folder, "-o", "json"]].concat())
+}
+
+#[track_caller]
+fn assert_ok(output: &Output) -> Value {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).unwrap_or_default()
+}
+
+#[track_caller]
+fn assert_refused(output: &Output, code: i32, cause: &str) {
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(code) && said.contains(cause), "expected {code} and {cause:?}, got {}: {said}", output.status);
+}
+
+fn sell(cluster: &Cluster) {
+    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+    cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+}
+
+fn last_index(cluster: &Cluster) -> Value {
+    cluster.statuses()[0]["last"].clone()
+}
+
+fn dialer(folder: &str) -> Dialer {
+    let folder = Path::new(folder);
+    let pair = folder.join("tls.crt").exists().then(|| tls_dir::key_pair(folder).unwrap());
+    Dialer::of_client(&tls_dir::certificates(&folder.join("ca.crt")).unwrap(), pair.as_ref()).unwrap()
+}
+
+/// Calls each path with a message that cannot be decoded, so that no call has an effect. Returns each
+/// denial, or why there is no connection.
+fn denials(dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<Status>>, String> {
+    let calls = async {
+        let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
+        let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer.clone())).await;
+        let mut channel = channel.map_err(|error| Fault::of_error(&error).to_string())?;
+        let mut denials = Vec::new();
+        for path in paths {
+            let body = tonic::body::Body::new(Full::new(bytes::Bytes::from_static(&[0, 0, 0, 0, 1, 0xff])));
+            let request = hyper::Request::post(*path).header("content-type", "application/grpc").body(body).unwrap();
+            std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
+            let response = channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
+            let status = Status::from_header_map(response.headers());
+            denials.push(status.filter(|status| matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied)));
+        }
+        Ok(denials)
+    };
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(calls)
+}
+
+fn repository_file(path: &str) -> String {
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
+}

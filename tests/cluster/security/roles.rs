@@ -1,0 +1,150 @@
+//! Who may call what, and what the audit trail says of it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use stampede::domain::Role;
+use stampede::transport::security::table::TABLE;
+use tonic::Code;
+
+use super::{assert_ok, assert_refused, denials, dialer, last_index, repository_file, run_as, secure};
+use crate::harness::{Cluster, XENDIT_TOKEN};
+
+/// Returns the request path of every method in the `.proto` files below `path`.
+fn methods(path: &Path) -> BTreeSet<String> {
+    if path.is_dir() {
+        return fs::read_dir(path).unwrap().flat_map(|entry| methods(&entry.unwrap().path())).collect();
+    }
+    let (text, mut package, mut service, mut found) = (fs::read_to_string(path).unwrap(), "", "", BTreeSet::new());
+    for line in text.lines() {
+        match line.trim().split([' ', ';', '(']).collect::<Vec<_>>()[..] {
+            ["package", name, ..] => package = name,
+            ["service", name, ..] => service = name,
+            ["rpc", name, ..] => drop(found.insert(format!("/{package}.{service}/{name}"))),
+            _ => {}
+        }
+    }
+    found
+}
+
+fn all_methods() -> BTreeSet<String> {
+    methods(&Path::new(env!("CARGO_MANIFEST_DIR")).join("proto/stampede"))
+}
+
+#[test]
+fn table_lists_every_method_and_no_other() {
+    let ours = TABLE.iter().filter(|(service, _)| service.starts_with("stampede."));
+    let listed = ours.flat_map(|(service, methods)| methods.iter().map(move |(method, _)| format!("/{service}/{method}")));
+    assert_eq!(listed.collect::<BTreeSet<_>>(), all_methods());
+}
+
+#[test]
+fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
+    let ((cluster, ca), methods, manual) = (secure(1), all_methods(), repository_file("docs/security.md"));
+    let before = last_index(&cluster);
+    let of = |packages: &[&str]| methods.iter().map(String::as_str).filter(|path| packages.iter().any(|it| path.starts_with(it))).collect();
+    let (client, admin, peer): (Vec<_>, Vec<_>, Vec<_>) =
+        (of(&["/stampede.v1."]), of(&["/stampede.admin.", "/stampede.drill."]), of(&["/stampede.raft."]));
+    assert_eq!(client.len() + admin.len() + peer.len(), methods.len());
+    let ports = [(cluster.client_address(1), client), (cluster.admin_address(1), admin)];
+    let codes = |folder: &str, address: &str, paths: &[&str]| -> Vec<_> {
+        denials(&dialer(folder), address, paths).unwrap().into_iter().map(|denial| denial.map(|status| status.code())).collect()
+    };
+    for role in Role::ALL {
+        let folder = ca.client(role.name(), "any");
+        let row = manual.lines().find(|line| line.starts_with(&format!("| `{}` |", role.name()))).unwrap();
+        let allowed = row.split('|').nth(2).unwrap();
+        for (address, paths) in &ports {
+            for (path, code) in paths.iter().zip(codes(&folder, address, paths)) {
+                let is_allowed = role == Role::Admin || allowed.contains(&format!("`{}`", path.rsplit('/').next().unwrap()));
+                assert_eq!(code, (!is_allowed).then_some(Code::PermissionDenied), "{role:?} {path}");
+            }
+            assert_eq!(codes(&folder, address, &["/stampede.v1.IssuanceService/Unlisted"]), [Some(Code::PermissionDenied)]);
+        }
+        assert_eq!(codes(&folder, &cluster.peer_address(1), &peer), vec![Some(Code::Unauthenticated); peer.len()], "{role:?}");
+    }
+    for without_role in [ca.anonymous(), ca.folder("localhost")] {
+        for (address, paths) in &ports {
+            assert_eq!(codes(&without_role, address, paths), vec![Some(Code::Unauthenticated); paths.len()]);
+        }
+    }
+    assert_eq!(codes(&ca.folder("localhost"), &cluster.peer_address(1), &peer), vec![None; peer.len()]);
+    assert_eq!(last_index(&cluster), before);
+}
+
+#[test]
+fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
+    let (cluster, ca) = secure(3);
+    let follower = cluster.client_address(cluster.until_leader() % 3 + 1);
+    let run = |folder: &str, args: &[&str]| run_as(&cluster, folder, &[args, &["--server", &follower]].concat());
+    let [shop, rival, bank, verifier, clerk, auditor] =
+        [("portal", "shop"), ("portal", "rival"), ("gateway", "bank"), ("verifier", "kiosk"), ("clerk", "desk"), ("auditor", "books")]
+            .map(|(role, name)| ca.client(role, name));
+    let place = |folder, account| run(folder, &["order", "place", "--series", "CPN", "--quantity", "2", "--account", account]);
+    assert_refused(&place(&rival, "shop.buyer"), 4, "accounts that start with rival.");
+    let placed = assert_ok(&place(&shop, "shop.buyer"));
+    let order = placed["order_id"].as_str().unwrap();
+
+    let pay = |folder, gateway| run(folder, &["order", "pay", order, "--gateway", gateway, "--payment-id", "p-1", "--amount-idr", "20000"]);
+    assert_refused(&pay(&shop, "bank"), 4, "portal shop may not call RecordPayment");
+    assert_refused(&pay(&bank, "xendit"), 4, "only record payments of the gateway bank");
+    assert_refused(&run(&rival, &["order", "cancel", order]), 7, "ORDER_UNKNOWN");
+    let paid = assert_ok(&pay(&bank, "bank")).to_string();
+    let issued = assert_ok(&run(&shop, &["order", "get", order]));
+    let code = issued["codes"][0].as_str().unwrap();
+    assert!(!paid.contains(code), "a gateway gets no codes: {paid}");
+    assert!(!assert_ok(&run(&auditor, &["order", "get", order])).to_string().contains(code));
+
+    let document = "ab".repeat(32);
+    let stamp = |folder| run(folder, &["stamp", "apply", order, "--sha256", &document]);
+    assert_ok(&stamp(&shop));
+    // Not even the replay of that command shows its result to another portal.
+    assert_refused(&stamp(&rival), 7, "ORDER_UNKNOWN");
+    assert_refused(&run(&rival, &["order", "get", order]), 7, "ORDER_UNKNOWN");
+    assert_refused(&run(&rival, &["payment", "get", "bank", "p-1"]), 7, "PAYMENT_UNKNOWN");
+    for outsider in [&verifier, &rival] {
+        let verified = assert_ok(&run(outsider, &["stamp", "verify", code])).to_string();
+        assert!(verified.contains("stamped") && !verified.contains(order) && !verified.contains("shop"), "{verified}");
+    }
+    assert_ok(&run(&clerk, &["refund", "list"]));
+    assert_refused(&run(&clerk, &["member", "add"]), 4, "clerk desk may not call");
+
+    let [by_hand, by_notice] = [(); 2].map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());
+    assert_ok(&run(&clerk, &["order", "pay", &by_hand, "--gateway", "manual"]));
+    let body = json!({"id": "inv-1", "external_id": by_notice, "status": "PAID", "amount": 20_000}).to_string();
+    let notice = json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
+    fs::write(cluster.path("notice"), notice.to_string()).unwrap();
+    let replay = ["webhook", "replay", cluster.path("notice").to_str().unwrap(), "--webhook", &cluster.webhook_address(1)].map(str::to_owned);
+    assert_ok(&run(&ca.anonymous(), &replay.each_ref().map(String::as_str)));
+    cluster.token();
+
+    let lines = audit(&cluster, &auditor);
+    let commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap().iter().chain(line.get("cluster")));
+    let told = |command: &Value| {
+        let words = [&command["command"], &command["caller"]["role"], &command["caller"]["name"], &command["caller"]["credential"]];
+        words.map(|word| word.as_str().unwrap_or("-")).join(" ")
+    };
+    let told: BTreeSet<_> = commands.map(told).collect();
+    for expected in [
+        "OPEN_SERIES admin ops certificate",
+        "PLACE_ORDER portal shop certificate",
+        "STAMP_DOCUMENT portal rival certificate",
+        "RECORD_PAYMENT gateway bank certificate",
+        "RECORD_PAYMENT clerk desk certificate",
+        "RECORD_PAYMENT gateway xendit signed_notice",
+        "RECORD_REQUEST admin ops certificate",
+    ] {
+        assert!(told.contains(expected), "{expected} is not among {told:#?}");
+    }
+    assert_ok(&run(&auditor, &["check", "invariants"]));
+}
+
+/// Exports the audit trail, verifies it, and returns its lines.
+pub(super) fn audit(cluster: &Cluster, folder: &str) -> Vec<Value> {
+    let file = cluster.path("audit.jsonl").display().to_string();
+    assert_ok(&run_as(cluster, folder, &["audit", "export", &file]));
+    assert_ok(&run_as(cluster, folder, &["audit", "verify", &file]));
+    fs::read_to_string(file).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
