@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use super::roles::audit;
-use super::{assert_ok, assert_refused, repository_file, run_as, secure, sell};
+use super::{assert_ok, assert_refused, repository_file, run_as, secure, sell, watches};
 use crate::harness::{XENDIT_TOKEN, until};
 use crate::support::skip;
 
@@ -22,8 +22,7 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     let credentials = [&["--tls-dir", &anonymous, "--api-key-file", &file][..], &["--tls-dir", &holder]];
     let follower = cluster.admin_address(cluster.until_leader() % 3 + 1);
     let streams = credentials.map(|flags| cluster.spawn_command(&[&["events", "--admin", &follower], flags].concat()));
-    let watching = |node| cluster.metric(node, "stampede_grpc_requests_in_flight{method=\"WatchLedger\"}").unwrap_or(0);
-    until("both streams are open", || cluster.nodes().into_iter().map(watching).sum::<u64>() == 2);
+    until("both streams are open", || watches(&cluster) == 2);
 
     let wrong = cluster.path("wrong.key").display().to_string();
     fs::write(&wrong, format!("{}{}", &key[..key.len() - 1], if key.ends_with('0') { '1' } else { '0' })).unwrap();

@@ -112,6 +112,13 @@ fn last_index(cluster: &Cluster) -> Value {
     cluster.statuses()[0]["last"].clone()
 }
 
+/// Counts the event streams that the nodes have started to serve.
+fn watches(cluster: &Cluster) -> u64 {
+    let pages: String = cluster.nodes().into_iter().map(|node| cluster.http(node, "/metrics").unwrap().1).collect();
+    let started = pages.lines().filter(|line| line.starts_with("grpc_server_started_total") && line.contains("WatchLedger"));
+    started.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum()
+}
+
 fn dialer(folder: &str) -> Dialer {
     let folder = Path::new(folder);
     let pair = folder.join("tls.crt").exists().then(|| tls_dir::key_pair(folder).unwrap());

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
 
-use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, sell, start};
+use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, sell, start, watches};
 use crate::harness::{Cluster, until};
 
 const FAILING: &str = "stampede_reload_failing{files=\"node_certificates\"}";
@@ -63,7 +63,7 @@ fn removed_ca_ends_its_open_streams() {
     let both = [&old, &new].map(|ca| fs::read_to_string(ca.folder("ca.crt")).unwrap()).concat();
     fs::write(old.folder("admin-ops/ca.crt"), both).unwrap();
     let stream = cluster.spawn_command(&["events"]);
-    until("the stream is open", || cluster.metric(1, "stampede_grpc_requests_in_flight{method=\"WatchLedger\"}") == Some(1));
+    until("the stream is open", || watches(&cluster) == 1);
     swap(&cluster, &node);
     let (code, said) = stream.wait();
     assert!(code != Some(0) && said.contains("does not trust its CA"), "{code:?}: {said}");
