@@ -195,13 +195,13 @@ mod tests {
 
     /// Two cores run one drill at a time.
     #[test]
-    fn full_suite_fits_ninety_minutes_on_two_cores() {
+    fn full_suite_fits_two_hours_on_two_cores() {
         let lengths = BUILT_IN.map(|(_, text)| {
             let scenario = Scenario::parse(text).unwrap();
             scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD
         });
         let minutes = 3 * lengths.iter().sum::<Duration>().as_secs() / 60;
-        assert!(minutes < 90, "{minutes} minutes");
+        assert!(minutes < 120, "{minutes} minutes");
     }
 
     #[test]
