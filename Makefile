@@ -87,7 +87,8 @@ drills: build drill-tools ## Run every scenario but the soak with three seeds: u
 	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 upgrade-drill: build $(RELEASED) ## Upgrade three nodes under load from the latest release, which it builds from the git history
-	$(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
+	@# The release does not record the folder of a shared RocksDB.
+	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 simulation: setup ## Run the seeded simulation optimised, with more seeds than `make test` (SEEDS=200)
 	SIMULATION_SEEDS=$(SEEDS) $(CARGO_DRILL) test $(ALL) --profile dev --test simulation
