@@ -1,7 +1,7 @@
 //! `OpenSeries`: puts a range of serial numbers on sale. [`SeriesTerms`] enforces the limits.
 //!
 //! The ranges of different series may overlap, because a stamp is identified by its series *and*
-//! its number. A series must use the ledger's current serial key, and keeps it for ever.
+//! its number. A series must use the ledger's current serial key, and keeps it forever.
 
 use super::{Step, first_unequal};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};

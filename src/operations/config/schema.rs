@@ -196,9 +196,9 @@ sections! {
         /// is lost, no code can be verified; if it leaks, any code can be forged.
         key_file: PathBuf = Kind::Path;
         /// Files with further keys, for `stampede serial-key rotate`. The ledger decides which key
-        /// a series uses, so the order does not matter. Keep every key that it has ever used. If
-        /// wrong: a node that lacks one of the ledger's keys is not ready, and neither prints nor
-        /// verifies that key's codes.
+        /// a series uses, so the order does not matter. Keep every key that it has ever used.
+        /// If wrong: a node that lacks one of the ledger's keys is not ready, and neither prints
+        /// nor verifies that key's codes.
         more_key_files: Vec<PathBuf> = Kind::Paths;
     }
 
@@ -217,8 +217,8 @@ sections! {
         /// key.
         midtrans_status_url: String = Kind::OptionalHttpsUrl;
         /// PEM file with the only CAs to trust for `midtrans_status_url`, read at startup. If
-        /// empty, the system's CAs are trusted. The container image has none. If wrong:
-        /// notifications of paid charges get a 503 response.
+        /// empty, the system's CAs are trusted. The container image has none.
+        /// If wrong: notifications of paid charges get a 503 response.
         midtrans_ca_file: Option<PathBuf> = Kind::OptionalPath;
         /// Alternative to `midtrans_status_url`: a proxy on this machine that takes plain HTTP and
         /// connects to Midtrans over TLS.

@@ -119,7 +119,7 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
         json!({"key_check": check(NEW), "state": "unused", "series": [], "held_by": [1, 2], "missing_on": [3]})
     );
     assert_refused(&rotate(&cluster, NEW), 5, &["SERIAL_KEY_MISSING", &format!("node 3 lacks serial key {}", check(NEW))]);
-    assert_refused(&cluster.stampede_at(2, &["series", "open", "MID", "--capacity", "10"]), 0, &[]);
+    assert_refused(&cluster.stampede_at(2, &["series", "open", "MED", "--capacity", "10"]), 0, &[]);
     cluster.kill(3);
     assert_refused(&rotate(&cluster, NEW), 5, &["the serial keys of node 3 are not known"]);
     start(&mut cluster, 3, &[NEW, OLD]);
@@ -129,10 +129,10 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
         assert_eq!((&rotated["from_key_check"], &rotated["replayed"]), (&json!(check(OLD)), &json!(is_retry)));
     }
     assert_refused(&rotate(&cluster, OLD), 5, &["SERIAL_KEY_REUSED"]);
-    assert_eq!(cluster.json(None, &["series", "open", "MID", "--capacity", "10"])["replayed"], true);
+    assert_eq!(cluster.json(None, &["series", "open", "MED", "--capacity", "10"])["replayed"], true);
     cluster.json(None, &["series", "open", "AAA", "--capacity", "10"]);
-    let (middle, new) = (sold(&cluster, "MID"), sold(&cluster, "AAA"));
-    assert_eq!([code_of(&middle), code_of(&new)], [code_of(&made_with(OLD, "MID")), code_of(&made_with(NEW, "AAA"))]);
+    let (middle, new) = (sold(&cluster, "MED"), sold(&cluster, "AAA"));
+    assert_eq!([code_of(&middle), code_of(&new)], [code_of(&made_with(OLD, "MED")), code_of(&made_with(NEW, "AAA"))]);
     for node in cluster.nodes() {
         let status = |order: &Value| {
             serde_json::from_slice::<Value>(&verify_at(&cluster, node, order).stdout).unwrap()["status"].clone()
@@ -143,7 +143,7 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
         assert_eq!(notify(&cluster, node), "replayed");
     }
     let keys = cluster.json(None, &["serial-key", "status"]);
-    assert_eq!((&keys[0]["state"], &keys[0]["series"]), (&json!("replaced"), &json!(["CPN", "MID"])));
+    assert_eq!((&keys[0]["state"], &keys[0]["series"]), (&json!("replaced"), &json!(["CPN", "MED"])));
     assert_eq!((&keys[1]["state"], &keys[1]["series"]), (&json!("current"), &json!(["AAA"])));
 
     let file = cluster.path("audit.jsonl");

@@ -246,7 +246,7 @@ mod tests {
         for (third, next) in [
             (GetStatusResponse { draining: true, ..node(true) }, "stampede undrain 3"),
             (GetStatusResponse { disk_low: true, ..node(true) }, "free space"),
-            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serial keys"),
+            (GetStatusResponse { other_serial_key: true, ..node(true) }, "serials.key_file"),
             (GetStatusResponse { problems, ..node(false) }, "DNS"),
         ] {
             let failure = assess(&numbered(&[node(true), node(true), third]), 3).unwrap_err();
