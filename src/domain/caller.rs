@@ -1,7 +1,7 @@
 //! Callers and their roles, and the commands that each may give.
 //!
-//! A command enters the log together with its caller, and the ledger checks the caller's rights when
-//! it applies it. So a command has the same rights at whichever node it arrives.
+//! A command enters the log together with its caller, and the ledger checks the caller's rights
+//! when it applies it. So a command has the same rights at whichever node it arrives.
 
 use std::fmt;
 
@@ -164,8 +164,8 @@ impl Caller {
         matches!(self.role, Role::Portal | Role::Clerk | Role::Admin)
     }
 
-    /// Whether the role allows the command, as far as the command itself shows. The ledger also checks
-    /// the account of an existing order.
+    /// Whether the role allows the command, as far as the command itself shows. The ledger also
+    /// checks the account of an existing order.
     #[must_use]
     pub fn may_give(&self, command: &Command) -> bool {
         match (self.role, command) {

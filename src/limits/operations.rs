@@ -138,8 +138,8 @@ pub const DEBUG_METRICS_INTERVAL_MAX: Duration = Duration::from_secs(5);
 pub const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.
 pub const DEBUG_DIGESTS_MAX: usize = 200;
-/// Interval at which certificates and secrets are compared with their files. A change is loaded when
-/// it is seen twice, so that a file is not read while it is being written.
+/// Interval at which certificates and secrets are compared with their files. A change is loaded
+/// when it is seen twice, so that a file is not read while it is being written.
 pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
 /// Size of a file of certificates or keys. A system's whole CA bundle has a quarter of it.
 pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;

@@ -45,8 +45,8 @@ pub enum ClusterCommand {
         change: AccessChange,
         caller: Option<Caller>,
     },
-    /// Puts an operator's request into the audit trail. The entries that carry it out follow, and have
-    /// no room for a caller.
+    /// Puts an operator's request into the audit trail. The entries that carry it out follow, and
+    /// have no room for a caller.
     RecordRequest {
         request: ShortText<{ limits::REQUEST_CHARS_MAX }>,
         caller: Caller,

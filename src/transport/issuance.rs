@@ -108,7 +108,8 @@ impl<N: LedgerNode> Issuance<N> {
     }
 }
 
-/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its orders.
+/// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
+/// orders.
 fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
     let Some(payment) = view.payment(name)? else { return Ok(None) };
     let is_visible = match caller {

@@ -247,7 +247,8 @@ impl Cluster {
     /// Starts an operator command in the background.
     pub(crate) fn spawn_command(&self, args: &[&str]) -> BackgroundCommand {
         let stderr_path = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
-        let child = self.client()
+        let child = self
+            .client()
             .args(args)
             .stdin(Stdio::null())
             .stdout(Stdio::null())

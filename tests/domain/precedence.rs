@@ -15,6 +15,7 @@ fn refusals() -> Vec<Refusal> {
     let field = "";
     let all = vec![
         Refusal::LevelTooLow,
+        Refusal::NotPermitted,
         Refusal::SeriesReused { field },
         Refusal::OrderIdReused { field },
         Refusal::PaymentIdReused { field },
@@ -44,7 +45,7 @@ fn refusals() -> Vec<Refusal> {
             Refusal::SeriesReused { .. } | Refusal::OrderIdReused { .. } | Refusal::PaymentIdReused { .. } => {}
             Refusal::RefundReused { .. } | Refusal::PolicyVersionReused { .. } | Refusal::OtherSerialKey => {}
             Refusal::SeriesUnknown | Refusal::StockExhausted | Refusal::OrderUnknown | Refusal::RefundUnknown => {}
-            Refusal::SerialKeyReused => {}
+            Refusal::SerialKeyReused | Refusal::NotPermitted => {}
             Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
             Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed | Refusal::FloorRequired => {}
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
@@ -98,9 +99,10 @@ fn protos_list_refusals_in_precedence_order() {
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
     let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
-    // The level is checked for every command alike, so the file's header documents it.
-    assert!(OPERATORS.contains(Refusal::LevelTooLow.reason()));
-    for refusal in refusals().into_iter().filter(|refusal| *refusal != Refusal::LevelTooLow) {
+    // The level and the role are checked for every command alike, so a file's header documents
+    // them.
+    assert!(OPERATORS.contains(Refusal::LevelTooLow.reason()) && PUBLIC.contains(Refusal::NotPermitted.reason()));
+    for refusal in refusals().into_iter().filter(|refusal| *refusal > Refusal::NotPermitted) {
         let told = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
         assert!(told, "no method documents {}", refusal.reason());
     }

@@ -43,6 +43,7 @@ impl Id {
     /// None: not a client's command.
     fn of(command: &Command) -> Option<Self> {
         match command {
+            Command::Attributed(_) => Self::of(command.action()),
             Command::OpenSeries(terms) => Some(Self::Series(terms.code())),
             Command::PlaceOrder { order, .. } => Some(Self::Order(*order)),
             Command::RecordPayment { payment, .. } => Some(Self::Payment(payment.clone())),
@@ -400,6 +401,7 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         | Command::RecordRestore { .. }
         | Command::SkipSerials { .. }
         | Command::RotateSerialKey { .. } => Ok(true),
+        Command::Attributed(_) => unreachable!("the simulation's clients are anonymous"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }
 }

@@ -4,6 +4,7 @@
 use std::fmt::Write;
 
 use prost::Message;
+use stampede::domain::caller::{Caller, Credential, Role, ShortText};
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
@@ -12,6 +13,7 @@ use stampede::domain::{
     SettlementReference, StampNumber, Stamping, Totals,
 };
 use stampede::proto::storage::{AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet};
+use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede::storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
 use stampede::storage::{
@@ -371,6 +373,58 @@ fn restore() -> AuditBody {
     AuditBody::Commands { batch, commands: executed.map(audited).into(), cluster: None }
 }
 
+fn portal() -> Caller {
+    Caller::new(Role::Portal, "shop", Credential::ApiKey).unwrap().with_accounts(Some("web-")).unwrap()
+}
+
+fn attributed() -> AuditBody {
+    let callers = Role::ALL.into_iter().zip(Credential::ALL.into_iter().cycle());
+    let callers = callers.map(|(role, credential)| Caller::new(role, "any", credential).unwrap()).chain([portal()]);
+    let given: Vec<_> = callers.map(|caller| Command::CancelOrder { order: order_id(1) }.given_by(caller)).collect();
+    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::Refused(Refusal::NotPermitted) };
+    let commands =
+        given.iter().map(|command| AuditedCommand { command: command.clone(), reply: reply.clone(), expired: Vec::new() });
+    AuditBody::Commands {
+        commands: commands.collect(),
+        batch: CommandBatch::new(LedgerTime(1_725_000_000_000), given),
+        cluster: None,
+    }
+}
+
+fn access_changes() -> [AccessChange; 3] {
+    let revoked = RevokedCertificate { holder: portal(), expires_at: LedgerTime(9) };
+    [
+        AccessChange::CreateKey { id: [1; 8], secret: [2; 32], holder: portal() },
+        AccessChange::RevokeKey { id: [1; 8] },
+        AccessChange::RevokeCertificate { public_key: [3; 32], revoked },
+    ]
+}
+
+fn access_records() -> Vec<AuditRecord> {
+    let changes = access_changes().map(|change| ClusterCommand::ChangeAccess { change, caller: Some(portal()) });
+    let request = ClusterCommand::RecordRequest { request: ShortText::new("remove member 3").unwrap(), caller: portal() };
+    let body = |command| {
+        let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), command);
+        AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::Done) }
+    };
+    let record = |body| AuditRecord { position: position(12), previous: AuditHash::GENESIS, ledger_time: LedgerTime(7), body };
+    changes.into_iter().chain([request]).map(body).chain([attributed()]).map(record).collect()
+}
+
+fn meta_with_keys() -> LedgerMeta {
+    let mut access = AccessState::default();
+    access_changes().into_iter().for_each(|change| access.apply(change, LedgerTime(7)).unwrap());
+    LedgerMeta { cluster: ClusterState { access: access.into(), ..raised_meta().cluster }, ..meta() }
+}
+
+#[test]
+fn callers_and_keys_round_trip() {
+    for record in access_records() {
+        assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record);
+    }
+    assert_eq!(codec::decode_meta(&codec::encode_meta(&meta_with_keys())).unwrap(), meta_with_keys());
+}
+
 fn raised_meta() -> LedgerMeta {
     LedgerMeta { cluster: ClusterState { level: FeatureLevel::ONE, ..ClusterState::default() }, ..meta() }
 }
@@ -403,7 +457,13 @@ fn files() -> Vec<(&'static str, Vec<u8>)> {
 #[test]
 fn every_encoding_is_frozen() {
     let mut found = String::new();
-    for (name, bytes) in all_encodings() {
+    let access = access_records().into_iter().map(|record| ("audit record with a caller", codec::encode_audit_record(&record)));
+    let access = access.chain([("meta with keys", codec::encode_meta(&meta_with_keys()))]);
+    for (name, bytes) in all_encodings()
+        .into_iter()
+        .map(|(name, bytes)| (name.to_string(), bytes))
+        .chain(access.map(|(name, bytes)| (name.to_owned(), bytes)))
+    {
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         writeln!(found, "{name}: {hex}").unwrap();
     }

@@ -44,8 +44,8 @@ where
         refusal.map_or(Ok(()), |refusal| Err(ClusterRefusal::Access(refusal).into()))
     }
 
-    /// On the leader: records who asks for a change of the cluster. It does nothing for an anonymous
-    /// caller, or at feature level 0.
+    /// On the leader: records who asks for a change of the cluster. It does nothing for an
+    /// anonymous caller, or at feature level 0.
     ///
     /// # Errors
     /// See [`MemberError`].

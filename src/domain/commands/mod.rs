@@ -1,9 +1,9 @@
 //! Command handlers, one file per command. [`apply_at_level`] dispatches to them.
 //!
-//! Once its caller's rights are checked, every command checks whether its id already exists. If it does, the reply is the original
-//! one when the request is the same, and a refusal when it differs, whatever else would apply. The
-//! other refusals follow in the order of [`Refusal`]. A refusal changes
-//! nothing.
+//! Once its caller's rights are checked, every command checks whether its id already exists. If it
+//! does, the reply is the original one when the request is the same, and a refusal when it differs,
+//! whatever else would apply. The other refusals follow in the order of [`Refusal`]. A refusal
+//! changes nothing.
 
 mod attributed;
 mod cancel_order;

@@ -1,4 +1,5 @@
-//! A node's certificates and gateway secrets, and the protection of each port that follows from them.
+//! A node's certificates and gateway secrets, and the protection of each port that follows from
+//! them.
 
 use std::io;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};

@@ -1,7 +1,7 @@
 //! Server side of a connection: tells TLS from plaintext by the first byte, and runs the handshake.
 //!
-//! A gRPC port lets a plaintext client speak HTTP/2 even if TLS is required. Its calls are then refused
-//! with a status that says why, and health checks work for probes that cannot use TLS.
+//! A gRPC port lets a plaintext client speak HTTP/2 even if TLS is required. Its calls are then
+//! refused with a status that says why, and health checks work for probes that cannot use TLS.
 
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
@@ -119,8 +119,8 @@ impl Acceptor {
     }
 }
 
-/// Reads what the client has sent before closing. Unread data would reset the connection, and the client
-/// could lose the reason for its refusal.
+/// Reads what the client has sent before closing. Unread data would reset the connection, and the
+/// client could lose the reason for its refusal.
 async fn linger(mut tcp: impl tokio::io::AsyncRead + AsyncWrite + Unpin) {
     let _ = tcp.shutdown().await;
     let mut rest = tcp.take(CALL_BYTES_MAX as u64);

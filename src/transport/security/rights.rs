@@ -61,8 +61,8 @@ impl Rights {
             };
             return Err(denials.deny(Denial::NotPermitted, *from, format!("{caller} may {what}")));
         }
-        // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an order, so
-        // its command keeps the caller, and is refused there.
+        // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an
+        // order, so its command keeps the caller, and is refused there.
         Ok(if *level >= FeatureLevel::ONE || caller.role == Role::Portal { command.given_by(*caller) } else { command })
     }
 }

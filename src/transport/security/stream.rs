@@ -1,9 +1,9 @@
 //! Byte stream of one connection, with or without TLS.
 //!
-//! A server's handshake runs inside the first read or write. It therefore never blocks the listener,
-//! and counts against the port's connection limit. A certificate is checked again for as long as the
-//! connection lasts: once it has expired or its CA is removed, reads fail and the other side must
-//! reconnect.
+//! A server's handshake runs inside the first read or write. It therefore never blocks the
+//! listener, and counts against the port's connection limit. A certificate is checked again for as
+//! long as the connection lasts: once it has expired or its CA is removed, reads fail and the other
+//! side must reconnect.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;

@@ -45,6 +45,7 @@ pub struct Validity {
     pub not_after: u64,
 }
 
+#[expect(deprecated, reason = "ring has no post-quantum key exchange; the threat model says so")]
 pub(super) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
@@ -209,8 +210,8 @@ impl NodeCertificates {
     }
 }
 
-/// Verifies a peer as WebPKI does, but by its identity instead of its host name. A node's certificate
-/// thus stays valid when its address changes.
+/// Verifies a peer as WebPKI does, but by its identity instead of its host name. A node's
+/// certificate thus stays valid when its address changes.
 #[derive(Debug)]
 struct PeerVerifier {
     cluster: String,

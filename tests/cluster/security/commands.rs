@@ -58,7 +58,10 @@ fn context_replaces_all_flags() {
     assert_refused(&run(&cluster, "context set prod --tls-dir nowhere"), 4, "nowhere/ca.crt");
     assert_ok(&run(&cluster, &format!("context set prod --server https://{server} --admin {admin} --tls-dir certs/admin-ops")));
     assert_ok(&run(&cluster, "key create portal shop --file shop.key"));
-    assert_ok(&run(&cluster, &format!("context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file shop.key")));
+    assert_ok(&run(
+        &cluster,
+        &format!("context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file shop.key"),
+    ));
     assert_ok(&run(&cluster, "order place --series CPN"));
     assert_refused(&run(&cluster, "order place --series CPN --context shop"), 4, "portal shop may");
     assert_ok(&run(&cluster, "context use shop"));
@@ -77,7 +80,10 @@ fn listener_beyond_loopback_needs_tls_and_roles_or_insecure() {
     let (cluster, _ca) = configured(1);
     let validate = |settings: &str| {
         let settings: String = settings.split_whitespace().map(|setting| format!(" --set {setting}")).collect();
-        run(&cluster, &format!("config validate --config shared.toml --config node-1.toml --set listen.admin=0.0.0.0:1{settings}"))
+        run(
+            &cluster,
+            &format!("config validate --config shared.toml --config node-1.toml --set listen.admin=0.0.0.0:1{settings}"),
+        )
     };
     for (settings, code, said) in [
         ("", 9, "require TLS with security.tls_dir"),

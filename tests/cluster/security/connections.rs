@@ -14,7 +14,8 @@ const VOTE: &str = "/stampede.raft.v1.PeerService/Vote";
 
 /// Returns why a call to the peer port is refused.
 fn peer_refusal(cluster: &Cluster, dialer: &Dialer) -> String {
-    denials(dialer, &cluster.peer_address(1), &[VOTE]).map_or_else(|why| why, |denied| denied[0].as_ref().unwrap().message().to_owned())
+    denials(dialer, &cluster.peer_address(1), &[VOTE])
+        .map_or_else(|why| why, |denied| denied[0].as_ref().unwrap().message().to_owned())
 }
 
 fn denied(cluster: &Cluster, reason: &str) -> u64 {
@@ -73,10 +74,12 @@ fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
         stream.write_all(start).unwrap();
         stream
     };
-    let stalled: Vec<_> = addresses.iter().flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])]).map(stall).collect();
+    let stalled: Vec<_> =
+        addresses.iter().flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])]).map(stall).collect();
     sell(&cluster);
     for mut stream in stalled {
-        let closed = stream.read_to_end(&mut Vec::new()).err().is_none_or(|error| error.kind() == std::io::ErrorKind::ConnectionReset);
+        let closed =
+            stream.read_to_end(&mut Vec::new()).err().is_none_or(|error| error.kind() == std::io::ErrorKind::ConnectionReset);
         assert!(closed, "the node closes it");
     }
     let calls = ["/stampede.v1.IssuanceService/PlaceOrder"; 200];
@@ -92,7 +95,10 @@ fn https_get(trusted: &str, address: &str, path: &str) -> Result<String, String>
     let get = async {
         let tcp = tokio::net::TcpStream::connect(address).await.map_err(|error| error.to_string())?;
         let mut stream = dialer(trusted).secure(tcp, "localhost", false).await.map_err(|error| error.to_string())?;
-        stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").as_bytes()).await.unwrap();
+        stream
+            .write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").as_bytes())
+            .await
+            .unwrap();
         let mut response = String::new();
         stream.read_to_string(&mut response).await.map_err(|error| error.to_string())?;
         Ok(response)

@@ -13,7 +13,8 @@ use crate::support::skip;
 #[test]
 fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     let (mut cluster, ca) = secure(3);
-    let (file, anonymous, holder) = (cluster.path("books.key").display().to_string(), ca.anonymous(), ca.client("auditor", "pem"));
+    let (file, anonymous, holder) =
+        (cluster.path("books.key").display().to_string(), ca.anonymous(), ca.client("auditor", "pem"));
     let created = cluster.json(None, &["key", "create", "auditor", "books", "--file", &file]);
     let key = fs::read_to_string(&file).unwrap().trim().to_owned();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
@@ -68,7 +69,8 @@ fn local_socket_gives_access_when_all_credentials_are_lost() {
     let (socket, file) = (cluster.data_dir(1).join("admin.sock"), cluster.path("rescue.key").display().to_string());
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     cluster.tls_dir = None;
-    cluster.json(None, &["key", "create", "admin", "rescue", "--file", &file, "--admin", &format!("unix:{}", socket.display())]);
+    cluster
+        .json(None, &["key", "create", "admin", "rescue", "--file", &file, "--admin", &format!("unix:{}", socket.display())]);
     assert_ok(&run_as(&cluster, &ca.anonymous(), &["key", "list", "--api-key-file", &file]));
     let lines = audit(&cluster, &ca.client("auditor", "books"));
     assert!(lines.iter().any(|line| line["cluster"]["caller"]["credential"] == "local_socket"));

@@ -68,7 +68,8 @@ fn configured(nodes: usize) -> (Cluster, Ca) {
     let mut cluster = Cluster::new(nodes);
     let ca = Ca::new(cluster.path("certs"), "test");
     std::os::unix::fs::symlink(ca.node("localhost"), cluster.path("tls")).unwrap();
-    cluster.settings = vec![format!("security.tls_dir={}", cluster.path("tls").display()), "security.metrics_tls=false".to_owned()];
+    cluster.settings =
+        vec![format!("security.tls_dir={}", cluster.path("tls").display()), "security.metrics_tls=false".to_owned()];
     cluster.tls_dir = Some(ca.client("admin", "ops").into());
     (cluster, ca)
 }
@@ -100,7 +101,11 @@ fn assert_ok(output: &Output) -> Value {
 #[track_caller]
 fn assert_refused(output: &Output, code: i32, cause: &str) {
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(code) && said.contains(cause), "expected {code} and {cause:?}, got {}: {said}", output.status);
+    assert!(
+        output.status.code() == Some(code) && said.contains(cause),
+        "expected {code} and {cause:?}, got {}: {said}",
+        output.status
+    );
 }
 
 fn sell(cluster: &Cluster) {
@@ -125,8 +130,8 @@ fn dialer(folder: &str) -> Dialer {
     Dialer::of_client(&tls_dir::certificates(&folder.join("ca.crt")).unwrap(), pair.as_ref()).unwrap()
 }
 
-/// Calls each path with a message that cannot be decoded, so that no call has an effect. Returns each
-/// denial, or why there is no connection.
+/// Calls each path with a message that cannot be decoded, so that no call has an effect. Returns
+/// each denial, or why there is no connection.
 fn denials(dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<Status>>, String> {
     let calls = async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();

@@ -44,7 +44,9 @@ fn table_lists_every_method_and_no_other() {
 fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
     let ((cluster, ca), methods, manual) = (secure(1), all_methods(), repository_file("docs/security.md"));
     let before = last_index(&cluster);
-    let of = |packages: &[&str]| methods.iter().map(String::as_str).filter(|path| packages.iter().any(|it| path.starts_with(it))).collect();
+    let of = |packages: &[&str]| {
+        methods.iter().map(String::as_str).filter(|path| packages.iter().any(|it| path.starts_with(it))).collect()
+    };
     let (client, admin, peer): (Vec<_>, Vec<_>, Vec<_>) =
         (of(&["/stampede.v1."]), of(&["/stampede.admin.", "/stampede.drill."]), of(&["/stampede.raft."]));
     assert_eq!(client.len() + admin.len() + peer.len(), methods.len());
@@ -79,15 +81,23 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     let (cluster, ca) = secure(3);
     let follower = cluster.client_address(cluster.until_leader() % 3 + 1);
     let run = |folder: &str, args: &[&str]| run_as(&cluster, folder, &[args, &["--server", &follower]].concat());
-    let [shop, rival, bank, verifier, clerk, auditor] =
-        [("portal", "shop"), ("portal", "rival"), ("gateway", "bank"), ("verifier", "kiosk"), ("clerk", "desk"), ("auditor", "books")]
-            .map(|(role, name)| ca.client(role, name));
+    let [shop, rival, bank, verifier, clerk, auditor] = [
+        ("portal", "shop"),
+        ("portal", "rival"),
+        ("gateway", "bank"),
+        ("verifier", "kiosk"),
+        ("clerk", "desk"),
+        ("auditor", "books"),
+    ]
+    .map(|(role, name)| ca.client(role, name));
     let place = |folder, account| run(folder, &["order", "place", "--series", "CPN", "--quantity", "2", "--account", account]);
     assert_refused(&place(&rival, "shop.buyer"), 4, "accounts that start with rival.");
     let placed = assert_ok(&place(&shop, "shop.buyer"));
     let order = placed["order_id"].as_str().unwrap();
 
-    let pay = |folder, gateway| run(folder, &["order", "pay", order, "--gateway", gateway, "--payment-id", "p-1", "--amount-idr", "20000"]);
+    let pay = |folder, gateway| {
+        run(folder, &["order", "pay", order, "--gateway", gateway, "--payment-id", "p-1", "--amount-idr", "20000"])
+    };
     assert_refused(&pay(&shop, "bank"), 4, "portal shop may not call RecordPayment");
     assert_refused(&pay(&bank, "xendit"), 4, "only record payments of the gateway bank");
     assert_refused(&run(&rival, &["order", "cancel", order]), 7, "ORDER_UNKNOWN");
@@ -111,19 +121,22 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     assert_ok(&run(&clerk, &["refund", "list"]));
     assert_refused(&run(&clerk, &["member", "add"]), 4, "clerk desk may not call");
 
-    let [by_hand, by_notice] = [(); 2].map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());
+    let [by_hand, by_notice] =
+        [(); 2].map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());
     assert_ok(&run(&clerk, &["order", "pay", &by_hand, "--gateway", "manual"]));
     let body = json!({"id": "inv-1", "external_id": by_notice, "status": "PAID", "amount": 20_000}).to_string();
     let notice = json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
     fs::write(cluster.path("notice"), notice.to_string()).unwrap();
-    let replay = ["webhook", "replay", cluster.path("notice").to_str().unwrap(), "--webhook", &cluster.webhook_address(1)].map(str::to_owned);
+    let replay = ["webhook", "replay", cluster.path("notice").to_str().unwrap(), "--webhook", &cluster.webhook_address(1)]
+        .map(str::to_owned);
     assert_ok(&run(&ca.anonymous(), &replay.each_ref().map(String::as_str)));
     cluster.token();
 
     let lines = audit(&cluster, &auditor);
     let commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap().iter().chain(line.get("cluster")));
     let told = |command: &Value| {
-        let words = [&command["command"], &command["caller"]["role"], &command["caller"]["name"], &command["caller"]["credential"]];
+        let words =
+            [&command["command"], &command["caller"]["role"], &command["caller"]["name"], &command["caller"]["credential"]];
         words.map(|word| word.as_str().unwrap_or("-")).join(" ")
     };
     let told: BTreeSet<_> = commands.map(told).collect();

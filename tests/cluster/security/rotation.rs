@@ -41,7 +41,9 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
         fs::write(Path::new(&own).join(name), good).unwrap();
         until("the files are good again", || cluster.metric(1, FAILING) == Some(0));
     }
-    for (folder, cause) in [(other_ca.node("localhost"), "is of cluster other, not test"), (ca.folder("admin-ops"), "is not a node's")] {
+    for (folder, cause) in
+        [(other_ca.node("localhost"), "is of cluster other, not test"), (ca.folder("admin-ops"), "is not a node's")]
+    {
         swap(&cluster, &folder);
         until(cause, || cluster.log(1).contains(cause));
     }
@@ -87,7 +89,13 @@ fn running_cluster_moves_to_tls_node_by_node() {
         }
         if mode == "prefer" {
             cluster.tls_dir.clone_from(&admin);
-            let unprotected = || cluster.nodes().into_iter().map(|node| cluster.metric(node, "stampede_unprotected_calls_total").unwrap()).sum::<u64>();
+            let unprotected = || {
+                cluster
+                    .nodes()
+                    .into_iter()
+                    .map(|node| cluster.metric(node, "stampede_unprotected_calls_total").unwrap())
+                    .sum::<u64>()
+            };
             let before = unprotected();
             sell(&cluster);
             assert!(before > 0 && unprotected() == before);
@@ -112,7 +120,8 @@ fn certificates_of_another_ca_work_however_they_were_saved() {
     let root = CertifiedIssuer::self_signed(root, root_key).unwrap();
     let middle = CertifiedIssuer::signed_by(middle, middle_key, &root).unwrap();
     let issue = |path: &str, save: fn(String) -> String| {
-        let (mut params, key) = (CertificateParams::new(["127.0.0.1".to_owned()]).unwrap(), KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap());
+        let (mut params, key) =
+            (CertificateParams::new(["127.0.0.1".to_owned()]).unwrap(), KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap());
         params.subject_alt_names.push(SanType::URI(format!("spiffe://stamps.example/{path}").try_into().unwrap()));
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let chain = format!("Bag Attributes\n{}{}", params.signed_by(&key, &middle).unwrap().pem(), middle.pem());

@@ -214,8 +214,8 @@ impl Servers {
     }
 }
 
-/// Whether the refusal does not reveal what an earlier attempt did. That may have formed the cluster,
-/// or have run before the credentials were revoked.
+/// Whether the refusal does not reveal what an earlier attempt did. That may have formed the
+/// cluster, or have run before the credentials were revoked.
 fn hides_earlier_attempt(status: &Status) -> bool {
     [ALREADY_INITIALIZED, MEMBERS_INVALID, "CREDENTIALS_INVALID", "TLS_REQUIRED"].contains(&reason_of(status).as_str())
 }
@@ -278,8 +278,8 @@ mod tests {
         Servers { addresses, flag: "--server", timeout: Duration::from_secs(60), credentials: Credentials::default() }
     }
 
-    /// A call that ends by timing out gets enough time for its attempts on a busy machine; any other
-    /// gets a minute. The rows of a table run concurrently, so that a test waits only once.
+    /// A call that ends by timing out gets enough time for its attempts on a busy machine; any
+    /// other gets a minute. The rows of a table run concurrently, so that a test waits only once.
     fn ending_with(expected: Code, address: &str) -> Servers {
         let patient = servers(&[address]);
         let runs_out = matches!(expected, Code::TimedOut | Code::OutcomeUnknown);

@@ -39,8 +39,8 @@ pub(crate) enum WebhookCommand {
         /// File with one JSON object per line, such as
         /// `{"gateway":"midtrans","headers":{},"body":"<original body>"}`
         file: PathBuf,
-        /// Webhook addresses of the nodes, as comma-separated host:port; tried in order [default: the
-        /// context's, or 127.0.0.1:7702]
+        /// Webhook addresses of the nodes, as comma-separated host:port; tried in order [default:
+        /// the context's, or 127.0.0.1:7702]
         #[arg(long, env = WEBHOOK.variable, value_delimiter = ',')]
         webhook: Vec<String>,
     },
@@ -174,7 +174,8 @@ async fn send(global: &Global, addresses: &[String], notice: &Notification) -> R
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
 async fn post(address: &str, dialer: &Dialer, notice: &Notification) -> Result<(StatusCode, Value), AnyError> {
-    // A notification may carry the gateway's token, so an https:// address is never called in plaintext.
+    // A notification may carry the gateway's token, so an https:// address is never called in
+    // plaintext.
     let address = if matches!(dialer, Dialer::Plaintext) { address } else { without_scheme(address) };
     let stream = timeout(CLI_CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     let stream = dialer.secure(stream, host_of(address), false).await?;
