@@ -54,6 +54,7 @@ impl AuditRecord {
 }
 
 #[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "nearly every entry has commands")]
 pub enum AuditBody {
     Blank,
     /// `batch` is the payload of the log entry. `commands` pairs each command with its result.

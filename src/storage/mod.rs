@@ -126,6 +126,7 @@ pub struct CommittedEntry {
 }
 
 #[derive(Debug, Clone)]
+#[expect(clippy::large_enum_variant, reason = "nearly every entry has commands")]
 pub enum EntryBody {
     Blank,
     Commands(CommandBatch),

@@ -197,7 +197,7 @@ fn changed_meta() -> LedgerMeta {
     let token = |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
     let admitted = |node_id, was_member| Some(AdmittedNode { joiner: [4; 16], node_id, was_member });
     let tokens = [([1; 16], token(None)), ([2; 16], token(admitted(7, false))), ([5; 16], token(admitted(6, true)))];
-    LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into(), level: FeatureLevel::BASE }, ..meta() }
+    LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into(), ..ClusterState::default() }, ..meta() }
 }
 
 fn cluster_batches() -> [(&'static str, CommandBatch); 2] {
@@ -333,6 +333,8 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.push(("audit restore", codec::encode_audit_record(&audit_record(restore()))));
     all.push(("totals after a key rotation", codec::encode_totals(&rotated_totals())));
     all.push(("audit key rotation", codec::encode_audit_record(&audit_record(rotation()))));
+    all.extend(access_records().iter().map(|record| ("audit with a caller", codec::encode_audit_record(record))));
+    all.push(("meta with keys", codec::encode_meta(&meta_with_keys())));
     all
 }
 
@@ -407,8 +409,7 @@ fn access_records() -> Vec<AuditRecord> {
         let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), command);
         AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::Done) }
     };
-    let record = |body| AuditRecord { position: position(12), previous: AuditHash::GENESIS, ledger_time: LedgerTime(7), body };
-    changes.into_iter().chain([request]).map(body).chain([attributed()]).map(record).collect()
+    changes.into_iter().chain([request]).map(body).chain([attributed()]).map(audit_record).collect()
 }
 
 fn meta_with_keys() -> LedgerMeta {
@@ -457,13 +458,7 @@ fn files() -> Vec<(&'static str, Vec<u8>)> {
 #[test]
 fn every_encoding_is_frozen() {
     let mut found = String::new();
-    let access = access_records().into_iter().map(|record| ("audit record with a caller", codec::encode_audit_record(&record)));
-    let access = access.chain([("meta with keys", codec::encode_meta(&meta_with_keys()))]);
-    for (name, bytes) in all_encodings()
-        .into_iter()
-        .map(|(name, bytes)| (name.to_string(), bytes))
-        .chain(access.map(|(name, bytes)| (name.to_owned(), bytes)))
-    {
+    for (name, bytes) in all_encodings() {
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
         writeln!(found, "{name}: {hex}").unwrap();
     }

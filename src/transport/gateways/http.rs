@@ -337,6 +337,7 @@ mod tests {
     use crate::proto::v1;
     use crate::transport::gateways::{Secret, Secrets};
     use crate::transport::ledger_node::ClusterNode;
+    use crate::transport::security::Rights;
 
     const LONG: Duration = Duration::from_secs(60);
     const ORDER: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
@@ -390,8 +391,8 @@ mod tests {
         let alone = handler.submit(vec![wire::validate::place_order(&order).unwrap()], LONG).await;
         [
             alone.is_err_and(|failure| failure.reason == Reason::Overloaded),
-            is_overloaded(&handler.submit_batch(batch(), None, LONG).await),
-            is_overloaded(&handler.submit_batch(batch(), Some(&StreamOrder::default()), LONG).await),
+            is_overloaded(&handler.submit_batch(batch(), &Rights::default(), None, LONG).await),
+            is_overloaded(&handler.submit_batch(batch(), &Rights::default(), Some(&StreamOrder::default()), LONG).await),
         ]
     }
 

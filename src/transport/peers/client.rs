@@ -419,7 +419,9 @@ mod tests {
     #[tokio::test]
     async fn connect_failure_is_unreachable() {
         let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
-        let mut client = Connection::new(&closed.to_string(), limits::PEER_CONNECT_TIMEOUT, None).client().expect("an address");
+        let mut client = Connection::new(&closed.to_string(), Dialer::Plaintext, limits::PEER_CONNECT_TIMEOUT, None)
+            .client()
+            .expect("an address");
         let status = client.vote(VoteRequest::default()).await.expect_err("the port is closed");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }
