@@ -270,16 +270,16 @@ sections! {
     /// Network access to this node.
     security: Security {
         /// Folder with `ca.crt`, `tls.crt` and `tls.key`, from `stampede cert create-node` or
-        /// another CA. It turns TLS on for every port, and is read again when it changes. If wrong:
-        /// the node does not start, or its peers refuse it.
+        /// another CA. It turns TLS on for every port, and is read again when it changes.
+        /// If wrong: the node does not start, or its peers refuse it.
         tls_dir: Option<PathBuf> = Kind::OptionalPath;
         /// With `tls_dir`: `require` refuses plaintext. A running cluster gets there through
         /// `accept`, which accepts both, and `prefer`, which also calls its peers with TLS.
         /// If wrong: nodes that are more than one step apart cannot reach each other.
         tls: TlsMode = Kind::Choice { default: "require", among: TLS_MODES };
         /// `enforce` denies callers without a client certificate or an API key, and `open` lets
-        /// them do everything. `auto` enforces roles if TLS is required. If wrong: clients without
-        /// credentials are denied, or anyone can record payments.
+        /// them do everything. `auto` enforces roles if TLS is required.
+        /// If wrong: clients without credentials are denied, or anyone can record payments.
         roles: Roles = Kind::Choice { default: "auto", among: ROLES };
         /// With `tls_dir`: whether the metrics port serves HTTPS. It never asks for credentials.
         /// If wrong: Prometheus and load balancers consider the node down.

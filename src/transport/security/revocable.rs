@@ -46,7 +46,8 @@ impl Revocable {
     /// Makes a response end with `ACCESS_REVOKED` once its credentials are revoked.
     pub(crate) fn watch(self, response: Response<Body>) -> Response<Body> {
         let Some((grant, ledger)) = self.0.filter(|_| !response.body().is_end_stream()) else { return response };
-        response.map(|body| Body::new(WatchedBody { body: Some(body), grant, ledger, checks: None }))
+        let checked_from = Instant::now() + REVOCATION_CHECK_INTERVAL;
+        response.map(|body| Body::new(WatchedBody { body: Some(body), grant, ledger, checked_from, checks: None }))
     }
 }
 
@@ -55,6 +56,8 @@ struct WatchedBody {
     body: Option<Body>,
     grant: Grant,
     ledger: RocksLedger,
+    /// A response that is complete before then is delivered, such as that of its own revocation.
+    checked_from: Instant,
     /// Wakes an idle stream. A response that never waits needs no timer.
     checks: Option<Interval>,
 }
@@ -64,9 +67,9 @@ impl HttpBody for WatchedBody {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let Self { body: open, grant, ledger, checks } = &mut *self;
+        let Self { body: open, grant, ledger, checked_from, checks } = &mut *self;
         let Some(body) = open else { return Poll::Ready(None) };
-        if grant.is_revoked(&ledger.access().0) {
+        if Instant::now() >= *checked_from && grant.is_revoked(&ledger.access().0) {
             *open = None;
             let (mut trailers, revoked) =
                 (hyper::HeaderMap::new(), Failure::new(Reason::AccessRevoked, "the credentials were revoked"));
@@ -74,8 +77,7 @@ impl HttpBody for WatchedBody {
         }
         let frame = Pin::new(body).poll_frame(context);
         if frame.is_pending() {
-            let checks = checks
-                .get_or_insert_with(|| interval_at(Instant::now() + REVOCATION_CHECK_INTERVAL, REVOCATION_CHECK_INTERVAL));
+            let checks = checks.get_or_insert_with(|| interval_at(*checked_from, REVOCATION_CHECK_INTERVAL));
             while checks.poll_tick(context).is_ready() {}
         }
         frame

@@ -10,7 +10,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
@@ -130,6 +130,8 @@ impl KeyPair {
         let builder = builder.expect("ring supports the default versions").with_client_cert_verifier(clients);
         let mut config = builder.with_cert_resolver(self.resolver());
         config.alpn_protocols = vec![protocol.to_vec()];
+        // A resumed session would skip the check of a certificate that has expired meanwhile.
+        (config.session_storage, config.send_tls13_tickets) = (Arc::new(NoServerSessionStorage {}), 0);
         Arc::new(config)
     }
 }

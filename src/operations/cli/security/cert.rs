@@ -25,7 +25,7 @@ const COLUMNS: [&str; 5] = ["file", "identity", "hosts", "issuer", "expires_at_m
 pub(in crate::operations::cli) enum CertCommand {
     /// Create a cluster's certificate authority: ca.crt and ca.key
     ///
-    /// Whoever has ca.key can issue any role, so keep it off the nodes.
+    /// ca.key can issue any role, so keep it off the nodes.
     CreateCa {
         /// Name of the cluster in all its certificates
         #[arg(value_parser = parse_name)]
@@ -134,7 +134,7 @@ fn print(format: Format, files: &[PathBuf]) -> Result<(), Failure> {
 }
 
 fn describe(file: &Path, certificate: &Certificate) -> Record {
-    // Whoever made the certificate chose its names.
+    // The names are untrusted text.
     let shown = |text: &String| text.escape_debug().to_string();
     let names = if certificate.uris.is_empty() { std::slice::from_ref(&certificate.subject) } else { &certificate.uris[..] };
     let identity = names.iter().map(shown).collect::<Vec<_>>().join(" ");
