@@ -120,6 +120,11 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     }
     assert_ok(&run(&clerk, &["refund", "list"]));
     assert_refused(&run(&clerk, &["member", "add"]), 4, "clerk desk may not call");
+    for command in
+        ["status", "health --wait", "drain 1", "check hash", "debug bundle", "log-level show", "leader transfer", "init"]
+    {
+        assert_refused(&run(&verifier, &command.split(' ').collect::<Vec<_>>()), 4, "verifier kiosk may not call");
+    }
 
     let [by_hand, by_notice] =
         [(); 2].map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());

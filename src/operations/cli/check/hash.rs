@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::super::Global;
-use super::super::connection::{Call, Servers};
+use super::super::connection::{self, Call, Servers};
 use super::super::exit::{Code, Failure};
 use super::super::output::{self, Record};
 use crate::limits::DIGESTS_LISTED_MAX;
@@ -29,9 +29,9 @@ struct Replica {
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     let mut asked = Vec::new();
     for address in &global.admin {
-        let replica =
-            fetch_replica(global, address).await.inspect_err(|failure| eprintln!("{address}: {}", failure.message)).ok();
-        asked.push((address, replica));
+        let replica = fetch_replica(global, address).await;
+        connection::fail_if_denied(replica.as_ref().err())?;
+        asked.push((address, replica.inspect_err(|failure| eprintln!("{address}: {}", failure.message)).ok()));
     }
     let replicas: Vec<Replica> = asked.iter().filter_map(|(_, replica)| replica.clone()).collect();
     let index = newest_common(&replicas);

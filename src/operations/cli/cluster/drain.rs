@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::assessment::{healthy_voters, voters};
 use super::status::status_within;
 use crate::limits::{DRAIN_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
-use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::connection::{self, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::{Global, output};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -64,6 +64,7 @@ async fn find_node(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusRes
     let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
     let told = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
     let Some(at) = told.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
+        connection::fail_if_denied(told.iter().filter_map(|status| status.as_ref().err()))?;
         let code = if told.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
         let next = "check `stampede status`, and pass all nodes to --admin";
         return Err(Failure::new(code, format!("node {node} is not among the nodes that responded"), next));

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::Global;
-use super::connection::{Call, Servers};
+use super::connection::{self, Call, Servers};
 use super::exit::{Code, Failure};
 use super::output;
 use crate::limits::HEALTH_POLL_INTERVAL;
@@ -113,7 +113,9 @@ pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<()
 async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     let mut leader = None;
     for address in &global.admin {
-        if status_of(global, address).await.is_ok_and(|status| status.role() == NodeRole::Leader) {
+        let status = status_of(global, address).await;
+        connection::fail_if_denied(status.as_ref().err())?;
+        if status.is_ok_and(|status| status.role() == NodeRole::Leader) {
             leader = Some(address.clone());
         }
     }

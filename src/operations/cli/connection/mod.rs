@@ -214,6 +214,11 @@ impl Servers {
     }
 }
 
+/// Reports a denial as such, for a command that asks several nodes and cannot go on.
+pub(super) fn fail_if_denied<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Result<(), Failure> {
+    failures.into_iter().find(|failure| failure.code == Code::Denied).cloned().map_or(Ok(()), Err)
+}
+
 /// Whether the refusal does not reveal what an earlier attempt did. That may have formed the
 /// cluster, or have run before the credentials were revoked.
 fn hides_earlier_attempt(status: &Status) -> bool {

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use crate::clock;
 use crate::limits::{DEBUG_METRICS_INTERVAL_MAX, DEBUG_NODE_BYTES_MAX};
 use crate::operations::cli::Global;
-use crate::operations::cli::connection::{Call, Servers};
+use crate::operations::cli::connection::{self, Call, Servers};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output;
 use crate::operations::config::input;
@@ -67,6 +67,7 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
         }
     }
     if nodes.is_empty() {
+        connection::fail_if_denied(silent.iter().map(|(_, failure)| failure))?;
         return Err(Failure::new(
             Code::Unreachable,
             "no node responded",
