@@ -391,6 +391,50 @@ groups:
           description: 'The client port rejected {{ $value | humanize }} connections in 5 minutes because it is at its limit. Payments also arrive on this port.'
           runbook_url: runbooks/StampedeClientPortFull.md
 
+  - name: stampede-alerts-security
+    rules:
+      - alert: StampedeCertificateExpiresSoon
+        # The last quarter of the lifetime, but 5 minutes to 30 days: cert-manager renews with a third
+        # left. `stampede cert` backdates by an hour, which does not count. 0 means no certificate.
+        expr: |
+          (stampede_certificate_expiry_timestamp_seconds > 0) - time()
+          < clamp((stampede_certificate_lifetime_seconds - 3600) / 4, 300, 30 * 86400)
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires soon'
+          description: 'The certificate has {{ $value | humanizeDuration }} left.'
+          runbook_url: runbooks/StampedeCertificateExpiresSoon.md
+      - alert: StampedeCertificateExpiresVerySoon
+        # The last tenth of the lifetime, but 2 minutes to 7 days.
+        expr: |
+          (stampede_certificate_expiry_timestamp_seconds > 0) - time()
+          < clamp((stampede_certificate_lifetime_seconds - 3600) / 10, 120, 7 * 86400)
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The {{ $labels.certificate }} certificate of node {{ $labels.instance }} is about to expire, or has expired'
+          description: 'The certificate has {{ $value | humanizeDuration }} left.'
+          runbook_url: runbooks/StampedeCertificateExpiresVerySoon.md
+      - alert: StampedeReloadFailing
+        expr: stampede_reload_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} cannot reload its {{ $labels.files }}'
+          description: 'The changed files are refused (value {{ $value }}). Their previous version stays in use, but the node cannot restart.'
+          runbook_url: runbooks/StampedeReloadFailing.md
+      - alert: StampedeAccessDenied
+        expr: sum by (cluster, job, reason) (rate(stampede_access_denied_total[5m])) > 0.1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} keeps denying calls'
+          description: '{{ $value | humanize }} calls or connections per second are denied with the reason {{ $labels.reason }}.'
+          runbook_url: runbooks/StampedeAccessDenied.md
+
   # Multiwindow burn-rate alerts (Google SRE Workbook, chapter 5). The long window shows that the
   # burn is significant, the short window that it is still going on. Below 0.05 requests per second
   # there is too little traffic to measure an SLI.

@@ -15,6 +15,7 @@ group_eval_order:
   - stampede-alerts-replication
   - stampede-alerts-storage
   - stampede-alerts-load
+  - stampede-alerts-security
   - stampede-alerts-service-levels
   - stampede-alerts-business
 tests:

@@ -1,0 +1,152 @@
+# Certificate, reload and access alerts.
+# Run with `promtool test rules`.
+rule_files: [../rules.yml, ../alerts.yml]
+evaluation_interval: 1m
+# Without an explicit order, an alert may read values recorded in the previous evaluation.
+group_eval_order:
+  - stampede-cluster
+  - stampede-nodes
+  - stampede-business
+  - stampede-availability
+  - stampede-write-latency
+  - stampede-issue-latency
+  - stampede-alerts-watchdog
+  - stampede-alerts-availability
+  - stampede-alerts-replication
+  - stampede-alerts-storage
+  - stampede-alerts-load
+  - stampede-alerts-security
+  - stampede-alerts-service-levels
+  - stampede-alerts-business
+tests:
+  - name: 'A certificate for a year has 30 days left, and is renewed; there is no webhook certificate'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '2592600x20 31536000x39'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '31539600x60'}
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="webhook"}', values: '0x60'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="webhook"}', values: '0x60'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: StampedeCertificateExpiresSoon, exp_alerts: []}
+      - eval_time: 11m
+        alertname: StampedeCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has 29d 23h 59m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresSoon.md'
+              summary: 'The node certificate of node 1 expires soon'
+      - {eval_time: 11m, alertname: StampedeCertificateExpiresVerySoon, exp_alerts: []}
+      - {eval_time: 21m, alertname: StampedeCertificateExpiresSoon, exp_alerts: []}
+  - name: 'A CA for ten years has 7 days left'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="ca"}', values: '605400x60'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="ca"}', values: '315363600x60'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: StampedeCertificateExpiresVerySoon, exp_alerts: []}
+      - eval_time: 11m
+        alertname: StampedeCertificateExpiresVerySoon
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', instance: '1', certificate: 'ca'}
+            exp_annotations:
+              description: 'The certificate has 6d 23h 59m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresVerySoon.md'
+              summary: 'The ca certificate of node 1 is about to expire, or has expired'
+  - name: 'A certificate for 90 days is renewed with a third left'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="webhook"}', values: '2592000x20 7776000x39'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="webhook"}', values: '7776000x60'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: StampedeCertificateExpiresSoon, exp_alerts: []}
+  - name: 'A backdated certificate for 40 minutes is not renewed'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '2400x60'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '6000x60'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: StampedeCertificateExpiresSoon, exp_alerts: []}
+      - eval_time: 31m
+        alertname: StampedeCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has 9m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresSoon.md'
+              summary: 'The node certificate of node 1 expires soon'
+      - {eval_time: 36m, alertname: StampedeCertificateExpiresVerySoon, exp_alerts: []}
+      - eval_time: 37m
+        alertname: StampedeCertificateExpiresVerySoon
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has 3m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresVerySoon.md'
+              summary: 'The node certificate of node 1 is about to expire, or has expired'
+      - eval_time: 45m
+        alertname: StampedeCertificateExpiresVerySoon
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has -5m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresVerySoon.md'
+              summary: 'The node certificate of node 1 is about to expire, or has expired'
+  - name: 'A certificate for an hour that is not backdated still alerts before it expires'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_certificate_expiry_timestamp_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '3600x60'}
+      - {series: 'stampede_certificate_lifetime_seconds{cluster="c",job="stampede",instance="1",certificate="node"}', values: '3600x60'}
+    alert_rule_test:
+      - {eval_time: 55m, alertname: StampedeCertificateExpiresSoon, exp_alerts: []}
+      - eval_time: 56m
+        alertname: StampedeCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has 4m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresSoon.md'
+              summary: 'The node certificate of node 1 expires soon'
+      - eval_time: 59m
+        alertname: StampedeCertificateExpiresVerySoon
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede', instance: '1', certificate: 'node'}
+            exp_annotations:
+              description: 'The certificate has 1m 0s left.'
+              runbook_url: 'runbooks/StampedeCertificateExpiresVerySoon.md'
+              summary: 'The node certificate of node 1 is about to expire, or has expired'
+  - name: 'A pair is mismatched for a minute, and later until it is corrected'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_reload_failing{cluster="c",job="stampede",instance="1",files="node_certificates"}', values: '0 1 0x7 1x9 0x5'}
+      - {series: 'stampede_reload_failing{cluster="c",job="stampede",instance="1",files="gateway_secrets"}', values: '0x25'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: StampedeReloadFailing, exp_alerts: []}
+      - {eval_time: 14m, alertname: StampedeReloadFailing, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StampedeReloadFailing
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', instance: '1', files: 'node_certificates'}
+            exp_annotations:
+              description: 'The changed files are refused (value 1). Their previous version stays in use, but the node cannot restart.'
+              runbook_url: 'runbooks/StampedeReloadFailing.md'
+              summary: 'Node 1 cannot reload its node_certificates'
+      - {eval_time: 20m, alertname: StampedeReloadFailing, exp_alerts: []}
+  - name: 'A client keeps using a revoked key; a burst and a trickle do not count'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_access_denied_total{cluster="c",job="stampede",instance="1",reason="credentials_invalid"}', values: '0+15x30 450x10'}
+      - {series: 'stampede_access_denied_total{cluster="c",job="stampede",instance="2",reason="credentials_invalid"}', values: '0+15x30 450x10'}
+      - {series: 'stampede_access_denied_total{cluster="c",job="stampede",instance="1",reason="not_permitted"}', values: '0x17 5000x22'}
+      - {series: 'stampede_access_denied_total{cluster="c",job="stampede",instance="1",reason="handshake"}', values: '0+3x40'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: StampedeAccessDenied, exp_alerts: []}
+      - eval_time: 20m
+        alertname: StampedeAccessDenied
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', reason: 'credentials_invalid'}
+            exp_annotations:
+              description: '500m calls or connections per second are denied with the reason credentials_invalid.'
+              runbook_url: 'runbooks/StampedeAccessDenied.md'
+              summary: 'Cluster c keeps denying calls'
+      - {eval_time: 36m, alertname: StampedeAccessDenied, exp_alerts: []}
