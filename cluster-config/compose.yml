@@ -1,18 +1,39 @@
 # Three nodes, Prometheus with the rules and alerts, and Grafana with the dashboards, on one
 # machine. See docs/deploy.md.
 #
-# `make image` builds the nodes' image. Ports are published on loopback only, because nothing is
-# encrypted. The containers run as their own users, so the mounted folders and files must be
-# world-readable.
-x-node: &node
+# `make image` builds the nodes' image. The nodes require TLS and enforce roles. Ports are
+# published on loopback only, because the serial key is public and Prometheus has no login. The
+# containers run as their own users, so the mounted folders and files must be world-readable.
+x-stampede: &stampede
   image: ${STAMPEDE_IMAGE:-stampede}
-  command: [node, --config, /etc/stampede/containers/cluster.toml]
-  restart: unless-stopped
-  # Longer than node.shutdown_timeout.
-  stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+# The image has no shell, so each `cert` command is a service that runs once.
+x-cert: &cert
+  <<: *stampede
+  network_mode: none
+  tmpfs: [/var/lib/stampede]
+  volumes: ["ca:/certs", "node-tls:/certs/node"]
+
+x-issue: &issue
+  <<: *cert
+  # create-ca fails if the CA exists, so these services retry instead of waiting for its success.
+  depends_on: [create-ca]
+  restart: on-failure:8
+
+x-after-certificates: &after-certificates
+  node-certificate: {condition: service_completed_successfully}
+  admin-certificate: {condition: service_completed_successfully}
+
+x-node: &node
+  <<: *stampede
+  command: [node, --config, /etc/stampede/containers/cluster.toml]
+  depends_on: *after-certificates
+  restart: unless-stopped
+  # Longer than node.shutdown_timeout.
+  stop_grace_period: 30s
   healthcheck:
     # Checks this node only: it is in contact with a leader and is ready.
     test: [CMD, stampede, health, --allow-degraded, --timeout, 3s]
@@ -20,29 +41,56 @@ x-node: &node
     timeout: 5s
     start_period: 30s
 
+x-mounts:
+  - &configuration ./containers:/etc/stampede/containers:ro
+  - &serial-key ./dev-only-serial.key:/etc/stampede/dev-only-serial.key:ro
+  - &tls node-tls:/certs/node:ro
+
+x-environment: &environment
+  # The health check and `docker compose exec` use the node's local socket, without credentials.
+  STAMPEDE_ADMIN: unix:/var/lib/stampede/admin.sock
+
 services:
+  # On later starts it keeps the CA, says so, and exits with 5.
+  create-ca:
+    <<: *cert
+    command: [cert, create-ca, stampede]
+  # These two renew their certificates at every `up`.
+  node-certificate:
+    <<: *issue
+    command: [cert, create-node, node, --also, "node-1,node-2,node-3", --overwrite]
+  admin-certificate:
+    <<: *issue
+    command: [cert, create-client, admin, compose, --overwrite]
+
   node-1:
     <<: *node
-    environment: {STAMPEDE_NODE__ID: "1"}
+    environment: {<<: *environment, STAMPEDE_NODE__ID: "1"}
     ports: ["127.0.0.1:7700:7700", "127.0.0.1:7702:7702", "127.0.0.1:7703:7703", "127.0.0.1:9464:9464"]
-    volumes: [".:/etc/stampede:ro", "node-1:/var/lib/stampede"]
+    volumes: [*configuration, *serial-key, *tls, "node-1:/var/lib/stampede"]
   node-2:
     <<: *node
-    environment: {STAMPEDE_NODE__ID: "2"}
+    environment: {<<: *environment, STAMPEDE_NODE__ID: "2"}
     ports: ["127.0.0.1:7710:7700", "127.0.0.1:7712:7702", "127.0.0.1:7713:7703", "127.0.0.1:9465:9464"]
-    volumes: [".:/etc/stampede:ro", "node-2:/var/lib/stampede"]
+    volumes: [*configuration, *serial-key, *tls, "node-2:/var/lib/stampede"]
   node-3:
     <<: *node
-    environment: {STAMPEDE_NODE__ID: "3"}
+    environment: {<<: *environment, STAMPEDE_NODE__ID: "3"}
     ports: ["127.0.0.1:7720:7700", "127.0.0.1:7722:7702", "127.0.0.1:7723:7703", "127.0.0.1:9466:9464"]
-    volumes: [".:/etc/stampede:ro", "node-3:/var/lib/stampede"]
+    volumes: [*configuration, *serial-key, *tls, "node-3:/var/lib/stampede"]
 
   prometheus:
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
     restart: unless-stopped
     ports: ["127.0.0.1:9090:9090"]
-    volumes: ["./containers/prometheus.yml:/etc/prometheus/prometheus.yml:ro", "./monitoring:/etc/prometheus/monitoring:ro", "prometheus:/prometheus"]
+    depends_on: *after-certificates
+    volumes:
+      - ./containers/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./monitoring:/etc/prometheus/monitoring:ro
+      # For ca.crt. Only the nodes' user can read tls.key.
+      - node-tls:/etc/prometheus/tls:ro
+      - prometheus:/prometheus
 
   grafana:
     image: ${GRAFANA_IMAGE:-grafana/grafana:12.0.0}
@@ -53,6 +101,9 @@ services:
     volumes: ["./containers/grafana:/etc/grafana/provisioning:ro", "./monitoring/dashboards:/var/lib/grafana/dashboards:ro"]
 
 volumes:
+  # The CA's key and the admin's certificate, which no node mounts.
+  ca:
+  node-tls:
   node-1:
   node-2:
   node-3:

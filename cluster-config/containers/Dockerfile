@@ -5,6 +5,9 @@ COPY root/ /
 # Mount a volume here, or the node's data is lost with the container.
 COPY --chown=65532:65532 data/ /var/lib/stampede/
 VOLUME /var/lib/stampede
+# `stampede cert` writes here by default. A new volume takes the owner of its mount point.
+COPY --chown=65532:65532 data/ /certs/
+COPY --chown=65532:65532 data/ /certs/node/
 USER 65532:65532
 EXPOSE 7700 7701 7702 7703 9464
 # Delays returning free memory to the system; ../systemd/stampede.service gives the reason.

@@ -10,6 +10,9 @@ rule_files:
 scrape_configs:
   # The rules select this job name, and distinguish clusters by the `cluster` label.
   - job_name: stampede
+    scheme: https
+    tls_config:
+      ca_file: tls/ca.crt
     static_configs:
       - targets: ["node-1:9464", "node-2:9464", "node-3:9464"]
         labels:

@@ -1,5 +1,5 @@
-//! Test of `cluster-config/compose.yml` with this build: it starts the cluster, kills one
-//! container, partitions another and shuts down.
+//! Test of `cluster-config/compose.yml` with this build: it starts the cluster with its own CA,
+//! calls it from the host, kills one container, partitions another, shuts down and starts again.
 //!
 //! Needs a Docker engine and Compose, but no registry. Without them, the test is skipped.
 
@@ -13,6 +13,8 @@ use std::process::{Command, Output};
 use serde_json::Value;
 
 use crate::harness::until;
+
+const NODES: [&str; 3] = ["node-1", "node-2", "node-3"];
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
@@ -48,7 +50,7 @@ struct Containers {
     compose: Vec<&'static str>,
     /// Prefix of containers, networks and images, unique to this test.
     project: String,
-    /// `compose.yml` without published ports: others may have them.
+    /// `compose.yml` with any free ports on the host: others may have the usual ones.
     file: tempfile::NamedTempFile,
     has_prometheus: bool,
     /// Container id of each service, cached because asking Compose is slow.
@@ -69,8 +71,10 @@ impl Containers {
     fn start(compose: Vec<&'static str>) -> Self {
         let mut file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
         let text = fs::read_to_string(folder().join("compose.yml")).unwrap();
-        let unpublished = text.lines().filter(|line| !line.trim_start().starts_with("ports:"));
-        unpublished.for_each(|line| writeln!(file, "{line}").unwrap());
+        for line in text.lines() {
+            let is_ports = line.starts_with("    ports:");
+            writeln!(file, "{}", if is_ports { r#"    ports: ["127.0.0.1::7700", "127.0.0.1::7703"]"# } else { line }).unwrap();
+        }
         let project = format!("stampede-test-{}", std::process::id());
         let mut all = Self { compose, project, file, has_prometheus: false, ids: BTreeMap::new() };
         all.build("stampede", env!("CARGO_BIN_EXE_stampede"), &folder().join("containers/Dockerfile"));
@@ -78,17 +82,22 @@ impl Containers {
             && found.status.success()
         {
             let dockerfile = tempfile::NamedTempFile::new().unwrap();
-            let text = "FROM scratch\nCOPY root/ /\nCOPY data/ /prometheus/\nENTRYPOINT [\"/usr/bin/prometheus\"]\n";
+            let text = "FROM scratch\nCOPY root/ /\nCOPY --chown=65534 data/ /prometheus/\nUSER 65534\n\
+                        ENTRYPOINT [\"/usr/bin/prometheus\"]\n";
             fs::write(dockerfile.path(), text).unwrap();
             all.build("prometheus", String::from_utf8(found.stdout).unwrap().trim(), dockerfile.path());
             all.has_prometheus = true;
         }
-        // Grafana has no package to build an image from, so it is not started.
-        let services = ["node-1", "node-2", "node-3", "prometheus"];
-        let services = &services[..if all.has_prometheus { 4 } else { 3 }];
-        run(all.compose(&["up", "--detach"]).args(services));
-        all.ids = services.iter().map(|service| (*service, run(&mut all.compose(&["ps", "--quiet", service])))).collect();
+        all.up();
         all
+    }
+
+    fn up(&mut self) {
+        // Grafana has no package to build an image from, so it is not started.
+        let services = NODES.into_iter().chain(self.has_prometheus.then_some("prometheus"));
+        run(self.compose(&["up", "--detach"]).args(services.clone()));
+        let id = |service| (service, run(&mut self.compose(&["ps", "--all", "--quiet", service])));
+        self.ids = services.chain(["admin-certificate"]).map(id).collect();
     }
 
     fn image(&self, name: &str) -> String {
@@ -111,17 +120,34 @@ impl Containers {
         &self.ids[service]
     }
 
-    /// Runs a command in a service's container, addressed to all nodes.
-    fn stampede(&self, service: &str, args: &[&str]) -> Output {
-        let admins = "STAMPEDE_ADMIN=node-1:7703,node-2:7703,node-3:7703";
-        let servers = "STAMPEDE_SERVER=node-1:7700,node-2:7700,node-3:7700";
-        let inside = ["exec", "--env", admins, "--env", servers, self.container(service), "stampede"];
-        Command::new("docker").args(inside).args(args).output().unwrap()
+    /// Runs a command as the admin, in a new container on the nodes' network.
+    fn stampede(&self, args: &[&str]) -> Command {
+        let mut command = Command::new("docker");
+        command.args(["run", "--rm", "--network", &format!("{}_default", self.project)]);
+        command.args(["--volume", &format!("{}_ca:/certs:ro", self.project), &self.image("stampede")]);
+        command.args(args).args(["--tls-dir", "/certs/admin-compose", "--admin", "node-1:7703,node-2:7703,node-3:7703"]);
+        command
     }
 
-    fn until_health(&self, service: &str, code: i32) {
-        until(&format!("health seen by {service} is {code}"), || {
-            self.stampede(service, &["health", "--timeout", "2s"]).status.code() == Some(code)
+    /// Runs a command on the host, at the published ports.
+    fn stampede_on_host(&self, tls_dir: Option<&Path>, args: &[&str]) -> Command {
+        let published = |port| NODES.map(|node| docker(&["port", self.container(node), port])).join(",");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+        command.args(args).args(["--server", &published("7700"), "--admin", &published("7703")]);
+        command.envs(tls_dir.map(|folder| ("STAMPEDE_TLS_DIR", folder)));
+        command
+    }
+
+    /// Copies a folder out of a service's container.
+    fn copy(&self, service: &str, path: &str) -> tempfile::TempDir {
+        let copy = tempfile::tempdir().unwrap();
+        run(Command::new("docker").args(["cp", &format!("{}:{path}/.", self.container(service))]).arg(copy.path()));
+        copy
+    }
+
+    fn until_health(&self, code: i32) {
+        until(&format!("health is {code}"), || {
+            self.stampede(&["health", "--timeout", "2s"]).output().unwrap().status.code() == Some(code)
         });
     }
 
@@ -139,39 +165,51 @@ impl Containers {
     }
 }
 
+fn assert_only_the_admin_has_access(all: &Containers, admin: &Path) {
+    let of_node = all.copy("node-1", "/certs");
+    let keys = run(Command::new("find").args([".", "-name", "*.key"]).current_dir(&of_node));
+    assert_eq!(keys, "./node/tls.key");
+    let only_ca = tempfile::tempdir().unwrap();
+    fs::copy(admin.join("ca.crt"), only_ca.path().join("ca.crt")).unwrap();
+    let open = ["series", "open", "CPN", "--capacity", "1000"];
+    for tls_dir in [None, Some(only_ca.path())] {
+        let denied = all.stampede_on_host(tls_dir, &open).output().unwrap();
+        assert_eq!(denied.status.code(), Some(4), "{}", combined_output(&denied));
+    }
+    run(&mut all.stampede_on_host(Some(admin), &open));
+}
+
 #[test]
-fn container_cluster_survives_kill_and_partition() {
+fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     let Some(compose) = compose() else {
         eprintln!("skipped: this machine lacks a running Docker engine or Compose");
         return;
     };
-    let all = Containers::start(compose);
-    let made = all.stampede("node-1", &["init", "--wait", "--name", "rush", "--timeout", "90s"]);
-    assert!(made.status.success(), "{}", combined_output(&made));
-    all.until_health("node-1", 0);
-    let opened = all.stampede("node-1", &["series", "open", "CPN", "--capacity", "1000"]);
-    assert!(opened.status.success(), "{}", combined_output(&opened));
-    let buy = |service: &str| {
-        let placed = all.stampede(service, &["order", "place", "--series", "CPN", "--quantity", "1"]);
-        assert!(placed.status.success(), "at {service}: {}", combined_output(&placed));
+    let mut all = Containers::start(compose);
+    docker(&["exec", all.container("node-1"), "stampede", "init", "--wait", "--name", "rush", "--timeout", "90s"]);
+    all.until_health(0);
+    let admin = all.copy("admin-certificate", "/certs/admin-compose");
+    assert_only_the_admin_has_access(&all, admin.path());
+    let buy = |node: &str| {
+        run(&mut all.stampede(&["order", "place", "--series", "CPN", "--quantity", "1", "--server", &format!("{node}:7700")]))
     };
     buy("node-2");
 
     docker(&["kill", all.container("node-1")]);
-    all.until_health("node-2", 11);
+    all.until_health(11);
     buy("node-2");
     docker(&["start", all.container("node-1")]);
-    all.until_health("node-2", 0);
+    all.until_health(0);
 
     let network = format!("{}_default", all.project);
     docker(&["network", "disconnect", &network, all.container("node-3")]);
-    all.until_health("node-1", 11);
+    all.until_health(11);
     buy("node-1");
     docker(&["network", "connect", "--alias", "node-3", &network, all.container("node-3")]);
-    all.until_health("node-1", 0);
+    all.until_health(0);
     buy("node-3");
 
-    for node in ["node-1", "node-2", "node-3"] {
+    for node in NODES {
         let health = || docker(&["inspect", "--format", "{{.State.Health.Status}}", all.container(node)]);
         until(&format!("Docker finds {node} healthy"), || health() == "healthy");
     }
@@ -179,9 +217,13 @@ fn container_cluster_survives_kill_and_partition() {
         let is = |query: &str, value: &str| all.values(query).is_some_and(|values| values == [value]);
         until("Prometheus scrapes all three", || is("cluster:stampede_up:sum", "3"));
         until("it records their orders by the rules", || is("cluster:stampede_orders:sum", "4"));
+        until("it sees two certificates on each node", || is("count(stampede_certificate_lifetime_seconds%3E0)", "6"));
     }
     let stopped = run(&mut all.compose(&["stop"]));
-    let codes =
-        ["node-1", "node-2", "node-3"].map(|node| docker(&["inspect", "--format", "{{.State.ExitCode}}", all.container(node)]));
+    let codes = NODES.map(|node| docker(&["inspect", "--format", "{{.State.ExitCode}}", all.container(node)]));
     assert_eq!(codes, ["0", "0", "0"], "graceful shutdown: {stopped}");
+
+    // The second start keeps the CA, so the copied certificate still works.
+    all.up();
+    run(&mut all.stampede_on_host(Some(admin.path()), &["health", "--wait", "--timeout", "60s"]));
 }

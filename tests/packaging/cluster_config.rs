@@ -73,14 +73,16 @@ fn every_key_documents_its_failure_mode() {
 }
 
 #[test]
-fn systemd_and_container_samples_are_valid_for_each_member() {
-    for (files, members) in [(&["systemd/shared.toml", "systemd/node.toml"][..], 5), (&["containers/cluster.toml"], 3)] {
-        for id in 1..=members {
+fn systemd_and_container_samples_are_valid_and_secure_for_each_member() {
+    for files in [&["systemd/shared.toml", "systemd/node.toml"][..], &["containers/cluster.toml"]] {
+        for id in 1..=3 {
             let key = folder().join("dev-only-serial.key");
             let flags = vec![format!("node.id={id}"), format!("serials.key_file={}", key.display())];
             let files = files.iter().map(|file| folder().join(file)).collect();
             let config = load(&Sources { files, flags, ..Sources::default() }).unwrap().config;
-            assert_eq!((config.node.id, config.cluster.members.len() as u64), (id, members));
+            assert_eq!((config.node.id, config.cluster.members.len()), (id, 3));
+            assert!(config.security.requires_tls() && config.security.enforces_roles() && !config.security.insecure);
+            assert_eq!(config.local_socket(), Some("/var/lib/stampede/admin.sock".into()));
             assert_eq!(config.node.data_dir, PathBuf::from("/var/lib/stampede"));
             assert_eq!(config.raft.timing(), Profile::Zone.timing());
         }

@@ -72,7 +72,7 @@ pub(super) enum GenerateCommand {
     /// List the Grafana dashboards or print one; with --dir, write all of them
     Dashboards(DashboardsArgs),
     /// Print a hardened systemd unit; with --dir, also write its user and folder definitions and a
-    /// configuration for five machines
+    /// configuration for three machines with TLS
     Systemd(Folder),
     /// Print a Compose file for three nodes, Prometheus and Grafana; with --dir, also write the
     /// files that they read
