@@ -579,6 +579,19 @@ groups:
           summary: 'Ledger invariant {{ $labels.invariant }} is violated in {{ $labels.cluster }}'
           description: '{{ $value | humanize }} checks of the ledger totals in 5 minutes found a violation of the {{ $labels.invariant }} invariant.'
           runbook_url: runbooks/StampedeInvariantViolated.md
+      - alert: StampedePaymentsNotIssuing
+        expr: >-
+          (
+            sum by (cluster, job) (increase(cluster:stampede_payments:max{outcome!="applied"}[5m])) >= 5
+          )
+          / sum by (cluster, job) (increase(cluster:stampede_payments:max[5m])) > 0.1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Many payments in {{ $labels.cluster }} issue no stamps'
+          description: '{{ $value | humanizePercentage }} of the payments in 5 minutes became refunds due.'
+          runbook_url: runbooks/StampedePaymentsNotIssuing.md
       - alert: StampedeRefundsOverdue
         expr: cluster:stampede_oldest_refund_due_age_seconds:max > 86400
         for: 15m

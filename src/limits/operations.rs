@@ -151,3 +151,5 @@ pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);
 pub const SERIAL_KEYS_MAX: usize = 64;
 /// Longest validity of a new certificate: 100 years.
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
+/// Size of a file of saved notifications, which is checked as a whole before any is sent.
+pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;

@@ -204,12 +204,12 @@ pub const WEBHOOK_BODY_BYTES_MAX: usize = 64 * 1024;
 /// Characters in the message of a webhook's response and log line. Text quoted from the
 /// notification is truncated to fit.
 pub const WEBHOOK_MESSAGE_CHARS_MAX: usize = 300;
-/// Time from a notification's headers to its response. Gateways require five seconds, and are
-/// promised two.
+/// Time from a notification's headers to its response, apart from a wait for Midtrans' status.
+/// Gateways are promised two seconds.
 pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// Timeout of Midtrans' GET Status call: the part of the response time that the commit does not
-/// need.
-pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_millis(800);
+/// Timeout of Midtrans' GET Status call, which adds to the response time. Midtrans waits 15 seconds
+/// for a response, and a graceful shutdown 7.5.
+pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
 /// silently drop a connection that is idle for minutes.
 pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -84,7 +84,7 @@ fn gateway_is_told_to_retry_until_majority_returns() {
     }
     assert_told_to_retry(&cluster, survivor, &invoice("inv-1", order));
     let (code, answer, told) = post(&cluster, survivor, "4s", &invoice("inv-1", order));
-    assert_eq!((code, answer), (Some(3), Value::Null), "not taken: {told}");
+    assert_eq!((code, &answer["status"]), (Some(3), &json!(503)), "not taken: {told}");
     let may_come_again = [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| told.contains(effect));
     assert!(told.contains(r#""outcome":"unavailable""#) && may_come_again, "{told}");
     for node in others {
@@ -132,4 +132,61 @@ fn payment_recorded_by_runbook_matches_later_notification() {
 
     assert_eq!(tell("accept"), "replayed");
     assert_eq!(cluster.json(None, &["refund", "list"]), json!([]), "stamps, or money: never both");
+}
+
+#[test]
+fn replay_goes_on_after_a_stuck_line_and_lists_it() {
+    const KEY: &str = "server-key-of-the-test";
+    let mut cluster = Cluster::new(1);
+    std::fs::write(cluster.path("midtrans.keys"), format!("\u{feff}{KEY}\r\n")).unwrap();
+    let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
+    cluster.start_with(1, &[&keys, &format!("gateways.midtrans_status_address=127.0.0.1:{}", crate::harness::free_port())]);
+    cluster.until_started(1);
+    cluster.form();
+    let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
+    let stuck = json!({
+        "order_id": "shop-1", "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement",
+        "signature_key": hex::encode(Sha512::digest(format!("shop-120010000.00{KEY}"))),
+    });
+    let saved = json!([
+        {"gateway": "midtrans", "body": stuck},
+        {"gateway": "xendit", "headers": {"X-Callback-Token": [XENDIT_TOKEN]}, "body": invoice("inv-1", order)},
+    ]);
+    let file = cluster.path("saved.json");
+    std::fs::write(&file, format!("\u{feff}{saved:#}")).unwrap();
+    let sent = cluster.stampede(&[
+        "webhook",
+        "replay",
+        file.to_str().unwrap(),
+        "--webhook",
+        &cluster.webhook_address(1),
+        "--timeout=1s",
+        "-ojson",
+    ]);
+    let (rows, said) = (serde_json::from_slice::<Value>(&sent.stdout).unwrap(), String::from_utf8_lossy(&sent.stderr));
+    assert_eq!([&rows[0]["outcome"], &rows[1]["outcome"]], ["unavailable", "recorded"], "{said}");
+    assert!(sent.status.code() == Some(12) && said.contains("first lines: 2)"), "{said}");
+}
+
+#[test]
+fn terminal_asks_before_recording_money_that_issues_nothing() {
+    let cluster = Cluster::running();
+    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"].as_str().unwrap().to_owned();
+    let pay = |amount: &str, reply: &str| {
+        let (program, server) = (env!("CARGO_BIN_EXE_stampede"), cluster.client_address(1));
+        let line = format!(
+            "'{program}' order pay {order} --gateway bank --payment-id p-{amount} --amount-idr {amount} --server {server}"
+        );
+        let mut script = std::process::Command::new("script");
+        script.args(["-qec", &line, "/dev/null"]).stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::piped());
+        let mut child = script.env("STAMPEDE_CONTEXT", "none").spawn().unwrap();
+        let mut keyboard = child.stdin.take().unwrap();
+        keyboard.write_all(reply.as_bytes()).unwrap();
+        let output = child.wait_with_output().unwrap();
+        (output.status.code(), String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10,000"))
+    };
+    assert_eq!(pay("1000", "\n"), (Some(5), true));
+    assert_eq!(cluster.json(None, &["payment", "list"]), json!([]));
+    assert_eq!(pay("1000", "y\n"), (Some(0), true));
+    assert_eq!(pay("10000", ""), (Some(0), false));
 }

@@ -25,6 +25,8 @@ enum MockResponse {
     OfANewAccount(Value),
     /// Fails with this HTTP status.
     Failure(StatusCode),
+    /// Returns this status after longer than the rest of a notification may take.
+    Slow(Value),
     Nothing,
 }
 
@@ -55,6 +57,10 @@ async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMa
         MockResponse::OfANewAccount(_) if !is_known => (StatusCode::OK, Json(code("404"))),
         MockResponse::Status(status) | MockResponse::OfANewAccount(status) => (StatusCode::OK, Json(status)),
         MockResponse::Failure(status) => (status, Json(json!({}))),
+        MockResponse::Slow(status) => {
+            tokio::time::sleep(stampede::limits::WEBHOOK_RESPONSE_TIMEOUT).await;
+            (StatusCode::OK, Json(status))
+        }
         MockResponse::Nothing => pending().await,
     }
 }
@@ -227,5 +233,45 @@ async fn foreign_id_is_escaped_in_the_path() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid("../v2/x?y#z", "20000.00")).await.0, 503, "it is the status of another charge");
     assert_eq!(asked.asked.lock().unwrap()[0].0, "/v2/..%2Fv2%2Fx%3Fy%23z/status");
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn slow_status_leaves_time_for_the_commit() {
+    let MockResponse::Status(settled) = status("settlement", "200") else { unreachable!() };
+    let (node, _asked) = start(MockResponse::Slow(settled)).await;
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn earlier_attempt_that_ends_late_is_no_reversal() {
+    let (node, asked) = start(status("settlement", "200")).await;
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    let ended = |word, method: &str| {
+        let mut notice: Value = serde_json::from_str(&midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", word)).unwrap();
+        notice["payment_type"] = json!(method);
+        notice.to_string()
+    };
+    let ignored = (200, "ignored".to_owned());
+    assert_eq!(midtrans(&node, ended("deny", "credit_card")).await, ignored);
+    for says in [status("deny", "202"), MockResponse::Failure(StatusCode::BAD_GATEWAY)] {
+        *asked.says.lock().unwrap() = says;
+        assert_eq!(midtrans(&node, ended("expire", "bank_transfer")).await, ignored);
+        assert_eq!(midtrans(&node, ended("deny", "bank_transfer")).await, reversed());
+        assert_eq!(midtrans(&node, ended("expire", "credit_card")).await, reversed());
+    }
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn status_decides_an_id_whose_signature_is_ambiguous() {
+    let (node, asked) = start(MockResponse::Status(code("404"))).await;
+    let id = format!("{ORDER}-1727201123");
+    assert_eq!(midtrans(&node, paid(&id, "20000.00")).await, (422, "unknown".to_owned()));
+    let MockResponse::Status(mut settled) = status("settlement", "200") else { unreachable!() };
+    settled["order_id"] = json!(id);
+    *asked.says.lock().unwrap() = MockResponse::Status(settled);
+    assert_eq!(midtrans(&node, paid(&id, "20000.00")).await, recorded());
     node.stop().await;
 }

@@ -52,7 +52,7 @@ pub(crate) async fn midtrans(node: &TestNode, body: impl Into<Bytes>) -> (u16, S
     status_and_outcome(&send(node, "midtrans", "", body).await)
 }
 
-async fn xendit(node: &TestNode, token: &str, body: Value) -> (u16, String) {
+pub(crate) async fn xendit(node: &TestNode, token: &str, body: Value) -> (u16, String) {
     status_and_outcome(&send(node, "xendit", token, body.to_string()).await)
 }
 

@@ -8,6 +8,7 @@ mod admission;
 mod after_issue;
 mod bad_input;
 mod gateway_status;
+mod gateway_suffixes;
 mod gateways;
 mod heartbeats;
 mod history;

@@ -35,6 +35,22 @@ tests:
               description: '2 paid orders have no stamps. A payment and its stamps commit in one log entry, so the ledger is corrupt or has a bug.'
               runbook_url: 'runbooks/StampedePaidNotIssued.md'
               summary: 'Cluster c has paid orders without stamps'
+  - name: 'A jump in the share of payments that issue nothing fires; a steady 5% or a few payments do not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="applied"}', values: '0+95x20 1950+50x20'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="refund_due_wrong_amount"}', values: '0+5x20 150+50x20'}
+      - {series: 'stampede_payments_total{cluster="quiet",job="stampede",instance="1",outcome="refund_due_no_stock"}', values: '0x22 2x20'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
+      - eval_time: 27m
+        alertname: StampedePaymentsNotIssuing
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: '50% of the payments in 5 minutes became refunds due.'
+              runbook_url: 'runbooks/StampedePaymentsNotIssuing.md'
+              summary: 'Many payments in c issue no stamps'
   - name: 'A refund due for 25 hours fires; one due for 23 hours does not'
     interval: 1m
     input_series:

@@ -326,6 +326,7 @@ tests:
       - {eval_time: 8h, alertname: StampedeIssueLatencyBurnSlow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
@@ -632,6 +633,7 @@ tests:
       - {eval_time: 8h, alertname: StampedeIssueLatencyBurnSlow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
@@ -952,6 +954,7 @@ tests:
       - {eval_time: 8h, alertname: StampedeIssueLatencyBurnSlow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}

@@ -13,6 +13,8 @@ use crate::domain::serial_code::SerialKey;
 use crate::domain::{Command, Gateway, OrderId, PaymentId, PaymentName, Rupiah};
 use crate::transport::wire::validate;
 
+pub(super) const UUID_CHARS: usize = 36;
+
 /// A field's value and the gateway's name for it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Field<'a> {
@@ -85,7 +87,6 @@ fn short_digest(kind: &str, digest: &[u8]) -> PaymentId {
 /// which a portal appends for a second charge on the same order. More digits are not allowed,
 /// because a signature over concatenated fields could have taken them from the next field.
 pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
-    const UUID_CHARS: usize = 36;
     const SUFFIX_DIGITS_MAX: usize = 2;
     let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
     let is_charge =
@@ -94,6 +95,13 @@ pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
         return None;
     }
     OrderId::parse(uuid).ok()
+}
+
+/// Returns the order id with which a merchant id begins, if something else was appended to it. Only
+/// the ledger knows whether that order is ours. The payment keeps the name of a foreign one, because
+/// the rest may be personal data, and because earlier releases recorded it under that name.
+pub(super) fn parse_extended_order(id: &str) -> Option<OrderId> {
+    OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }
 
 /// Returns the order that a merchant id names. A foreign id gets a derived order id, so its payment

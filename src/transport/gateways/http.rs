@@ -4,7 +4,7 @@
 //! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
 //! with 2xx. Gateways resend a notification until they see a 2xx, and give up on a silent server.
 //! So anything that prevents recording the payment yields a 503 within
-//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], and a duplicate yields a 200 without a second effect.
+//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], plus the wait for Midtrans' status, and a duplicate yields a 200 without a second effect.
 //!
 //! | status | `outcome` | meaning |
 //! |---|---|---|
@@ -44,17 +44,16 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::midtrans::{Charge, ChargeStatus};
+use super::confirm::{reversed, unavailable};
 use super::midtrans_status::StatusClient;
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, Gateways, Notification, NotificationIds, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets,
-    Source, WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, Gateways, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets, Source,
+    WebhookMetrics, connections, midtrans, xendit,
 };
-use crate::consensus::Consistency;
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, FeatureLevel, LedgerView, Role};
+use crate::domain::{self, Caller, Command, Credential, FeatureLevel, Role};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::CallKind;
@@ -64,10 +63,10 @@ use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire;
 
-struct WebhookServer<N> {
-    handler: Handler<N>,
-    secrets: SharedSecrets,
-    midtrans_status: Option<StatusClient>,
+pub(super) struct WebhookServer<N> {
+    pub(super) handler: Handler<N>,
+    pub(super) secrets: SharedSecrets,
+    pub(super) midtrans_status: Option<StatusClient>,
     metrics: Arc<WebhookMetrics>,
 }
 
@@ -93,13 +92,16 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let counted = Arc::clone(&metrics);
+    let (counted, mut bounds) = (Arc::clone(&metrics), connections::LIMITS);
+    if midtrans_status.is_some() {
+        bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
+    }
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
         .fallback(unknown_path::<N>)
         .with_state(Arc::new(WebhookServer { handler, secrets, midtrans_status, metrics }));
-    connections::serve(listener, router, connections::LIMITS, counted, stop).await;
+    connections::serve(listener, router, bounds, counted, stop).await;
 }
 
 async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
@@ -143,8 +145,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         let deadline = Instant::now() + limits::WEBHOOK_RESPONSE_TIMEOUT;
         let key = self.handler.presumed_original_key();
         let response = match receive(body, deadline, |body| read(body, &ForeignIds::of(key))).await {
-            Ok(Notification { about, told, charge }) => {
-                self.process(told, &about, charge.as_ref(), key, deadline).await.about(about)
+            Ok(mut notification) => {
+                let (Ok(response) | Err(response)) = self.process(&mut notification, key, deadline).await;
+                response.about(notification.about)
             }
             Err(response) => response,
         };
@@ -174,76 +177,27 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     async fn process(
         &self,
-        told: ReportedStatus,
-        about: &NotificationIds,
-        charge: Option<&Charge>,
+        notification: &mut Notification,
         key: &SerialKey,
-        deadline: Instant,
-    ) -> WebhookResponse {
+        mut deadline: Instant,
+    ) -> Result<WebhookResponse, WebhookResponse> {
         // With the wrong key, this node would derive a different id and record the payment twice.
-        if about.order.is_some_and(ForeignIds::may_include)
-            && let Err(failure) = self.handler.check_original_key(key, deadline.into_std()).await
-        {
-            return WebhookResponse::from_failure(Outcome::Unavailable, failure);
+        if notification.about.order.is_some_and(ForeignIds::may_include) {
+            self.handler.check_original_key(key, deadline.into_std()).await.map_err(unavailable)?;
         }
-        match told {
-            ReportedStatus::Paid(command) => match self.confirm(about, charge, deadline).await {
-                Ok(()) => self.record(command, deadline).await,
-                Err(response) => response,
-            },
+        self.find_extended_order(notification, deadline).await?;
+        Ok(match notification.told.clone() {
+            ReportedStatus::Paid(command) => {
+                self.confirm(notification, &mut deadline).await?;
+                self.record(command, deadline).await
+            }
             ReportedStatus::NotYet => WebhookResponse::new(Outcome::Ignored, None),
-            ReportedStatus::Ended(words) => self.handle_ended(words, about, deadline).await,
+            ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await?,
             ReportedStatus::Reversed(words) => reversed(&words),
             ReportedStatus::Unknown(words) => {
                 WebhookResponse::new(Outcome::Unknown, Some(format!("{words} is not recognised")))
             }
-        }
-    }
-
-    /// Asks the gateway whether the charge is still paid, if that is configured. A payment that is
-    /// already in the ledger needs no confirmation, because it is only replayed.
-    async fn confirm(
-        &self,
-        about: &NotificationIds,
-        charge: Option<&Charge>,
-        deadline: Instant,
-    ) -> Result<(), WebhookResponse> {
-        let (Some(status), Some(charge)) = (&self.midtrans_status, charge) else { return Ok(()) };
-        let secrets = self.secrets.load_full();
-        let (outcome, why) = match status.query(charge, &secrets.midtrans, deadline).await {
-            Ok(ChargeStatus::Paid) => return Ok(()),
-            Ok(ChargeStatus::Reversed(words)) => return Err(reversed(&format!("notified as paid, but now {words}"))),
-            Ok(ChargeStatus::NotPaid(words)) => (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}")),
-            Ok(ChargeStatus::NotFound) => {
-                (Outcome::Unknown, "notified as paid, but GET Status finds no such charge".to_owned())
-            }
-            Err(why) => (Outcome::Unavailable, why),
-        };
-        match self.is_recorded(about, deadline).await {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(WebhookResponse::new(outcome, Some(why))),
-            Err(_) => Err(WebhookResponse::new(Outcome::Unavailable, Some(why))),
-        }
-    }
-
-    async fn is_recorded(&self, about: &NotificationIds, deadline: Instant) -> Result<bool, Failure> {
-        let Some(payment) = about.payment.clone() else { return Ok(false) };
-        let within = deadline.saturating_duration_since(Instant::now());
-        let (_, found) = self.handler.read(Consistency::Linearizable, within, move |view| view.payment(&payment)).await?;
-        Ok(found.is_some())
-    }
-
-    /// Handles a charge that has ended. It is ignored if it was never paid, and is a reversal if
-    /// the ledger has it.
-    async fn handle_ended(&self, words: String, about: &NotificationIds, deadline: Instant) -> WebhookResponse {
-        if about.payment.is_none() {
-            return WebhookResponse::new(Outcome::Unknown, Some(format!("{words} does not identify a payment")));
-        }
-        match self.is_recorded(about, deadline).await {
-            Ok(false) => WebhookResponse::new(Outcome::Ignored, None),
-            Ok(true) => reversed(&words),
-            Err(failure) => WebhookResponse::from_failure(Outcome::Unavailable, failure),
-        }
+        })
     }
 
     async fn record(&self, command: Command, deadline: Instant) -> WebhookResponse {
@@ -317,10 +271,6 @@ fn is_too_long(error: &axum::Error) -> bool {
 fn is_timeout(error: &axum::Error) -> bool {
     let causes = std::iter::successors(std::error::Error::source(error), |error| error.source());
     causes.filter_map(|error| error.downcast_ref::<io::Error>()).any(|error| error.kind() == io::ErrorKind::TimedOut)
-}
-
-fn reversed(words: &str) -> WebhookResponse {
-    WebhookResponse::new(Outcome::Reversed, Some(format!("{words}: reconcile with the gateway's records")))
 }
 
 fn unexpected_reply() -> WebhookResponse {

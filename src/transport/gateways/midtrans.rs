@@ -13,9 +13,10 @@
 //!   charge. Resending a signed notification with another `transaction_id` replays the same payment
 //!   and does not create a second one.
 //! - The fields are concatenated without a separator, so a signed notification can be split
-//!   differently, into a longer `order_id` and a shorter `gross_amount`. The result never names one
-//!   of our orders (see `fields`). Before paying out a refund for a *foreign* order, check its
-//!   status with Midtrans.
+//!   differently, into a longer `order_id` and a shorter `gross_amount`. The result never has the
+//!   form of our own charge ids (see `fields`). It may begin with one of our orders, so such an id
+//!   needs GET Status if its fields can be split in two ways. Before paying out a refund for a
+//!   *foreign* order, check its status with Midtrans.
 //!
 //! Notifications arrive out of order. A captured charge may be cancelled, and a settled one denied
 //! (docs.midtrans.com, "Transaction status cycle"). A charge that has ended is therefore looked up
@@ -30,7 +31,9 @@ use serde_json::Value;
 use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
-use super::fields::{Field, charge_of, check_currency, order_of, parse, read_json, record_payment};
+use super::fields::{
+    Field, UUID_CHARS, charge_of, check_currency, order_of, parse, parse_extended_order, read_json, record_payment,
+};
 use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq};
 
 /// An `order_id` is unique across all payment methods.
@@ -38,6 +41,9 @@ const EVERY_METHOD: &str = "";
 /// Prefix of the `order_id` with which the dashboard tests a notification URL. Such a notification
 /// is signed and says settlement, but has no charge behind it.
 const TEST_PREFIX: &str = "payment_notif_test_";
+
+/// The status codes that Midtrans signs in a notification.
+const STATUS_CODES: [&str; 4] = ["200", "201", "202", "407"];
 
 /// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
 #[derive(Deserialize)]
@@ -59,9 +65,18 @@ struct Status {
     fraud_status: Option<String>,
     currency: Option<String>,
     transaction_id: Option<Value>,
+    payment_type: Option<Value>,
 }
 
 impl Status {
+    /// Whether this is an attempt that was never paid. Several attempts share one `order_id`. A card
+    /// is the exception: its authorisation is signed like a payment, and can expire.
+    fn is_abandoned(&self) -> bool {
+        let method = self.payment_type.as_ref().and_then(Value::as_str);
+        ["expire", "failure"].contains(&self.transaction_status.as_str())
+            && method.is_some_and(|method| method != "credit_card")
+    }
+
     fn transaction(&self) -> Option<&str> {
         self.transaction_id.as_ref().and_then(Value::as_str).filter(|id| !id.is_empty())
     }
@@ -85,7 +100,7 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
     let status: Status = parse(body).map_err(|why| why.authenticated(about.clone()))?;
     about.transaction = status.transaction().and_then(|id| Uuid::try_parse(id).ok());
     let told = match interpret(&signed.status_code, &status) {
-        _ if signed.order_id.starts_with(TEST_PREFIX) => ReportedStatus::NotYet,
+        _ if signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned() => ReportedStatus::NotYet,
         Meaning::Paid => {
             let command = check_currency(status.currency.as_deref()).and_then(|()| {
                 let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
@@ -97,8 +112,21 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
         Meaning::Other(told) => told,
     };
     let transaction_id = status.transaction().map(str::to_owned);
-    let charge = Charge { order_id: signed.order_id, gross_amount: signed.gross_amount, transaction_id };
-    Ok(Notification { about, told, charge: Some(charge) })
+    let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
+    let charge = Charge { order_id: signed.order_id, gross_amount: signed.gross_amount, transaction_id, is_ambiguous };
+    Ok(Notification { about, told, charge: Some(charge), extends })
+}
+
+/// Whether the signature also fits another status code and amount of the same order.
+fn has_another_split(signed: &SignedFields) -> bool {
+    let appended = signed.order_id.get(UUID_CHARS..).unwrap_or_default();
+    let text = [appended, &signed.status_code, &signed.gross_amount].concat();
+    let is_amount = |rest: &str| {
+        let (whole, cents) = rest.split_once('.').unwrap_or((rest, ""));
+        whole.starts_with(|first| first != '0') && whole.bytes().chain(cents.bytes()).all(|byte| byte.is_ascii_digit())
+    };
+    let mut tails = (0..text.len()).filter(|at| *at != appended.len()).filter_map(|at| text.get(at..));
+    tails.any(|tail| STATUS_CODES.iter().any(|code| tail.strip_prefix(code).is_some_and(is_amount)))
 }
 
 /// Identifies a charge at Midtrans. It holds the raw merchant id, so it is never displayed.
@@ -108,6 +136,8 @@ pub struct Charge {
     gross_amount: String,
     /// Not signed, so it is used only to recognise the charge in Midtrans' own response.
     transaction_id: Option<String>,
+    /// The signature does not show where the `order_id` ends.
+    pub(super) is_ambiguous: bool,
 }
 
 impl Charge {
@@ -385,11 +415,39 @@ mod tests {
         let notice = read(notice.as_bytes(), &keys()).expect("it is signed");
         assert!(matches!(notice.told, ReportedStatus::Paid(_)));
         assert_ne!(notice.about.order.unwrap().to_string(), ORDER);
+        assert!(notice.charge.unwrap().is_ambiguous);
+    }
+
+    #[test]
+    fn every_split_of_a_signed_text_is_known_to_have_another() {
+        let fields = |appended: &str, status_code: &str, gross_amount: &str| SignedFields {
+            order_id: format!("{ORDER}{appended}"),
+            status_code: status_code.to_owned(),
+            gross_amount: gross_amount.to_owned(),
+            signature_key: String::new(),
+        };
+        for (appended, amount) in [("", "20010000.00"), ("_a200", "20000.00"), ("-17272001", "1200200100"), ("/é2", "2001.00")]
+        {
+            for code in STATUS_CODES {
+                let text = [appended, code, amount].concat();
+                for (at, _) in text.match_indices("200").filter(|(at, _)| *at != appended.len()) {
+                    assert!(has_another_split(&fields(&text[..at], "200", &text[at + 3..])), "{text} at {at}");
+                }
+            }
+        }
+        for (appended, amount) in [("_Qm4-x_7TbK", "20000.00"), ("-1727384951", "200000.00"), ("-200-a", "2010000.00")] {
+            assert!(!has_another_split(&fields(appended, "200", amount)), "{appended} {amount}");
+        }
     }
 
     #[test]
     fn current_status_must_match_charge_and_amount() {
-        let charge = Charge { order_id: ORDER.to_owned(), gross_amount: "20000.00".to_owned(), transaction_id: None };
+        let charge = Charge {
+            order_id: ORDER.to_owned(),
+            gross_amount: "20000.00".to_owned(),
+            transaction_id: None,
+            is_ambiguous: false,
+        };
         let answer = |order_id: &str, status_code: &str, gross_amount: &str, status: &str| {
             let body = serde_json::json!({
                 "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,

@@ -64,7 +64,6 @@ impl StatusClient {
         server_keys: &[Secret],
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
-        let deadline = deadline.min(Instant::now() + MIDTRANS_STATUS_TIMEOUT);
         let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.base);
         let mut told = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {

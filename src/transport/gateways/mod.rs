@@ -11,6 +11,7 @@
 //!
 //! Payouts are out of scope.
 
+mod confirm;
 mod connections;
 mod fields;
 pub mod http;
@@ -41,6 +42,9 @@ pub struct Notification {
     pub told: ReportedStatus,
     /// Identifies the charge when asking the gateway for its current status.
     pub charge: Option<midtrans::Charge>,
+    /// The order id with which the merchant's id begins, if something was appended to it. If that
+    /// order exists, it replaces the derived one in `about` and `told`.
+    pub extends: Option<OrderId>,
 }
 
 /// Ids that the ledger has, or would have, for the subject of a notification. They are short and
@@ -58,7 +62,7 @@ pub struct NotificationIds {
 pub enum ReportedStatus {
     /// Paid. Holds the `RecordPayment` command.
     Paid(Command),
-    /// Still pending, or only a test of the webhook URL.
+    /// Still pending, a test of the webhook URL, or an event in which no money moves.
     NotYet,
     /// Ended unpaid. The ledger knows whether it was paid earlier.
     Ended(String),

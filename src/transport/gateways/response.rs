@@ -44,7 +44,9 @@ impl WebhookResponse {
             "outcome": wire::payment_outcome(payment).as_str_name(),
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
-        Self { extra: Some(("payment", told)), ..Self::new(outcome, None) }
+        let name = wire::payment_outcome(payment).as_str_name().trim_start_matches("PAYMENT_OUTCOME_REFUND_DUE_");
+        let why = (outcome == Outcome::RefundDue).then(|| format!("no stamps were issued: {}", name.to_ascii_lowercase()));
+        Self { extra: Some(("payment", told)), ..Self::new(outcome, why) }
     }
 
     pub(super) fn about(self, about: NotificationIds) -> Self {

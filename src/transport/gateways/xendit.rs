@@ -14,20 +14,21 @@
 //! | `qr.payment` | `data` | `data.id` | `data.reference_id` | `data.amount` |
 //! | `ewallet.capture` | `data` | `data.id` | `data.reference_id` | `data.capture_amount` |
 //! | `payment.succeeded`, `payment.capture` | `data` | `data.payment_id`, else `data.id` | `data.reference_id` | the sum of `data.captures`, else `data.amount`, else `data.request_amount` |
+//! | `payment_session.completed` | `data` | `data.payment_id` | `data.reference_id` | `data.amount` |
 //!
 //! The amount is what was received, never what was requested. `request_amount` is used only for a
 //! payment that is captured automatically and in full, and whose event has no other amount. Any
 //! other format is unknown, and Xendit resends it until an operator has investigated.
 //!
 //! An invoice is reported twice, as PAID and as SETTLED, and its id makes both the same payment.
-//! Subscribe to only one format for a charge. Two formats carry different ids, so the second would
+//! A session and its capture are one payment too. Any other two formats carry different ids, so the second would
 //! look like another payment and become a refund due.
 
 use serde::Deserialize;
 
 use super::fields::{
-    Field, charge_of, check_currency, number_as_text, order_of, parse, parse_own_order, payment_of, record_payment,
-    whole_rupiah,
+    Field, charge_of, check_currency, number_as_text, order_of, parse, parse_extended_order, parse_own_order, payment_of,
+    record_payment, whole_rupiah,
 };
 use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed};
 use crate::domain::{Command, OrderId, PaymentName};
@@ -35,10 +36,31 @@ use crate::domain::{Command, OrderId, PaymentName};
 pub const TOKEN_HEADER: &str = "x-callback-token";
 
 /// Events that report a completed payment. The status is not enough: a refund also says SUCCEEDED.
-const PAID_EVENTS: [&str; 4] = ["payment.succeeded", "payment.capture", "ewallet.capture", "qr.payment"];
+const PAID_EVENTS: [&str; 5] = ["payment.succeeded", "payment.capture", "ewallet.capture", "qr.payment", SESSION_COMPLETED];
+const SESSION_COMPLETED: &str = "payment_session.completed";
+/// Prefixes of the events in which no money moves.
+const MONEYLESS_EVENTS: [&str; 7] = [
+    "payment_request.expir",
+    "payment_session.expir",
+    "payment_session.cancel",
+    "payment_token.",
+    "payment_method.",
+    "credit_card.authentication",
+    "credit_card.tokenization",
+];
+/// The `id` and `external_id` of the samples with which the dashboard tests a URL.
+const SAMPLES: [(&str, &str); 2] =
+    [("579c8d61f23fa4ca35e52da4", "invoice_123124123"), ("58a435201b6ce2a355f46070", "fixed-va-1487156410")];
 /// Events that report a failed or pending payment.
-const UNPAID_EVENTS: [&str; 5] =
-    ["payment.pending", "payment.failed", "payment.failure", "payment.authorization", "payment.awaiting_capture"];
+const UNPAID_EVENTS: [&str; 7] = [
+    "payment.pending",
+    "payment.expiry",
+    "payment.expired",
+    "payment.failed",
+    "payment.failure",
+    "payment.authorization",
+    "payment.awaiting_capture",
+];
 /// Wallets whose callbacks have no gateway id.
 const WALLETS: [&str; 3] = ["DANA", "LINKAJA", "OVO"];
 
@@ -57,6 +79,9 @@ struct Fields {
     payment_id: Option<String>,
     payment_request_id: Option<String>,
     invoice_id: Option<String>,
+    charge_id: Option<String>,
+    session_type: Option<String>,
+    account_number: Option<serde::de::IgnoredAny>,
     external_id: Option<String>,
     reference_id: Option<String>,
     qr_code: Option<QrCode>,
@@ -102,11 +127,14 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
     let callback: Fields = parse(body).map_err(unread)?;
     let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
     let about = form.about(foreign);
+    let extends = parse_extended_order(form.order.text);
+    let is_sample = callback.id.as_deref().zip(callback.external_id.as_deref()).is_some_and(|ids| SAMPLES.contains(&ids));
     let told = match form.stage {
+        _ if is_sample => ReportedStatus::NotYet,
         Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
         Stage::Other(told) => told,
     };
-    Ok(Notification { about, told, charge: None })
+    Ok(Notification { about, told, charge: None, extends })
 }
 
 /// Notification whose format has been recognised.
@@ -184,6 +212,10 @@ fn parse_format<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: 
         (None, ..) if callback.callback_virtual_account_id.is_some() && status.is_none() => {
             form(Payment::Id(Field::new("payment_id", callback.payment_id.as_ref())), external_id, Stage::Paid)
         }
+        // A virtual account was created or updated.
+        (None, ..) if callback.account_number.is_some() && matches!(status, Some("ACTIVE" | "INACTIVE")) => {
+            form(id, external_id, Stage::Other(ReportedStatus::NotYet))
+        }
         (None, ..) => {
             let amount = callback.paid_amount.as_ref().or(callback.amount.as_ref());
             let amount = ("amount", Ok(amount.cloned().unwrap_or_default()));
@@ -197,15 +229,25 @@ fn wallet_of(callback: &Fields) -> Option<&'static str> {
 }
 
 fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
-    let stage = event_stage(event, data.status.as_deref());
+    let is_session = event == SESSION_COMPLETED;
+    // Such a session only saves a payment method, or authorises a payment that is captured later.
+    let has_no_money = data.session_type.as_deref() == Some("SAVE") || data.capture_method.as_deref() == Some("MANUAL");
+    let stage = if is_session && has_no_money {
+        Stage::Other(ReportedStatus::NotYet)
+    } else {
+        event_stage(event, data.status.as_deref())
+    };
     // A refund has its own id, and refers to the payment by one of these fields.
     let refunded = match stage {
-        Stage::Other(ReportedStatus::Reversed(_)) => data.invoice_id.as_ref().or(data.payment_request_id.as_ref()),
+        Stage::Other(ReportedStatus::Reversed(_)) => {
+            data.invoice_id.as_ref().or(data.charge_id.as_ref()).or(data.payment_request_id.as_ref())
+        }
         _ => None,
     };
-    let id = data.payment_id.as_ref().or(refunded).or(data.id.as_ref());
+    // A session's own id would make a second payment of its capture.
+    let id = data.payment_id.as_ref().or(refunded).or(data.id.as_ref().filter(|_| !is_session));
     Parsed {
-        payment: Payment::Id(Field::new("data.id", id)),
+        payment: Payment::Id(Field::new(if is_session { "data.payment_id" } else { "data.id" }, id)),
         order: Field::new("data.reference_id", data.reference_id.as_ref()),
         amount: event_amount(event, data),
         currency: data.currency.as_deref(),
@@ -238,14 +280,16 @@ fn sum_of(captures: &[Capture]) -> Result<String, Rejected> {
 fn event_stage(event: &str, status: Option<&str>) -> Stage {
     let words = || format!("{event} with status {}", status.unwrap_or("missing"));
     let is_paid_event = PAID_EVENTS.contains(&event);
-    let told = if is_reversal(event) {
+    let told = if is_reversal(event) && status != Some("FAILED") {
         ReportedStatus::Reversed(words())
+    } else if MONEYLESS_EVENTS.iter().any(|kind| event.starts_with(kind)) {
+        ReportedStatus::NotYet
     } else if !is_paid_event && !UNPAID_EVENTS.contains(&event) {
         ReportedStatus::Unknown(words())
     } else {
         match status {
             Some("SUCCEEDED") if is_paid_event => return Stage::Paid,
-            Some("COMPLETED") if event == "qr.payment" => return Stage::Paid,
+            Some("COMPLETED") if ["qr.payment", SESSION_COMPLETED].contains(&event) => return Stage::Paid,
             Some("PENDING" | "AUTHORIZED" | "AWAITING_CAPTURE" | "REQUIRES_ACTION") => ReportedStatus::NotYet,
             Some("FAILED" | "EXPIRED" | "CANCELED") => ReportedStatus::Ended(words()),
             Some("VOIDED") => ReportedStatus::Reversed(words()),
@@ -255,9 +299,9 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     Stage::Other(told)
 }
 
-/// Matches `refund.succeeded`, card disputes and wallet voids. A failed one reversed nothing.
+/// Matches `refund.succeeded`, card disputes, and wallet voids and refunds. A failed one reversed nothing.
 fn is_reversal(event: &str) -> bool {
-    ["refund.", "dispute.", "chargeback.", "ewallet.void"].iter().any(|kind| event.starts_with(kind))
+    ["refund.", "dispute.", "chargeback.", "ewallet.void", "ewallet.refund"].iter().any(|kind| event.starts_with(kind))
         && !event.ends_with(".failed")
 }
 
@@ -425,6 +469,13 @@ mod tests {
             ("payment.pending", "SUCCEEDED", "unknown"),
             ("payment.a_word_of_next_year", "SUCCEEDED", "unknown"),
             ("refund.failed", "FAILED", "unknown"),
+            ("ewallet.refund", "SUCCEEDED", "reversed"),
+            ("ewallet.refund", "FAILED", "unknown"),
+            ("payment_request.expiry", "EXPIRED", "not yet"),
+            ("payment_session.expired", "EXPIRED", "not yet"),
+            ("payment_method.activated", "ACTIVE", "not yet"),
+            ("payment_token.activation", "ACTIVE", "not yet"),
+            ("payment.expiry", "EXPIRED", "ended"),
             ("capture.succeeded", "SUCCEEDED", "unknown"),
             ("payout.succeeded", "SUCCEEDED", "unknown"),
             ("", "SUCCEEDED", "unknown"),
@@ -434,7 +485,7 @@ mod tests {
         let dana = json!({"external_id": ORDER, "amount": 20_000, "payment_status": "EXPIRED", "ewallet_type": "DANA"});
         assert_eq!(meant(&dana), "ended");
         let created = json!({"id": "57fb4df9", "external_id": ORDER, "account_number": "8808", "status": "ACTIVE"});
-        assert_eq!(meant(&created), "unknown", "creating a virtual account is not a payment");
+        assert_eq!(meant(&created), "not yet", "creating a virtual account is not a payment");
         assert_eq!(meant(&json!({})), "unknown");
     }
 
@@ -452,6 +503,37 @@ mod tests {
         assert_eq!(shown(&about(&event("refund.succeeded", &refund))), (Some("xendit/inv-1".to_owned()), None));
         let foreign = json!({"external_id": "081234567890", "amount": 1, "payment_status": "PAID", "ewallet_type": "DANA"});
         assert!(!format!("{:?}", about(&foreign)).contains("0812"), "no id contains a personal number");
+    }
+
+    #[test]
+    fn session_is_the_payment_of_its_capture_and_only_if_money_moved() {
+        let session =
+            json!({"id": "ps-1", "reference_id": ORDER, "status": "COMPLETED", "session_type": "PAY", "amount": 20_000});
+        let completed = |data: &Value| event(SESSION_COMPLETED, data);
+        let named = with(session.clone(), "payment_id", json!("py-1"));
+        assert_eq!(paid(&completed(&named)), paid(&event("payment.capture", &payment("SUCCEEDED"))));
+        assert!(unusable(&completed(&session).to_string()).starts_with("data.payment_id"));
+        for (key, value) in [("session_type", "SAVE"), ("capture_method", "MANUAL")] {
+            assert_eq!(told(&completed(&with(named.clone(), key, json!(value)))), ReportedStatus::NotYet, "{value}");
+        }
+    }
+
+    #[test]
+    fn dashboard_samples_are_no_payments() {
+        let sample = with(invoice("PAID"), "external_id", json!("invoice_123124123"));
+        assert_eq!(told(&sample), ReportedStatus::NotYet);
+        assert_eq!(paid(&with(sample, "id", json!("real"))).0, "xendit/real");
+        let account = json!({
+            "id": "58a435201b6ce2a355f46070", "payment_id": "1", "callback_virtual_account_id": "2",
+            "external_id": "fixed-va-1487156410", "amount": 80_000,
+        });
+        assert_eq!(told(&account), ReportedStatus::NotYet);
+    }
+
+    #[test]
+    fn wallet_refund_names_its_charge() {
+        let refund = event("ewallet.refund", &json!({"id": "ewr_1", "charge_id": "ewc_1", "status": "SUCCEEDED"}));
+        assert_eq!(read_with("token", &refund.to_string()).unwrap().about.payment.unwrap().to_string(), "xendit/ewc_1");
     }
 
     #[test]

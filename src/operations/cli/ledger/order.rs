@@ -3,6 +3,8 @@
 //! Ids are generated and printed before the first attempt, so the user can look up the outcome
 //! whatever happens to the connection.
 
+use std::io::IsTerminal as _;
+
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -151,6 +153,9 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
             (payment_id, amount_idr.unwrap_or(order.amount_idr))
         }
     };
+    if std::io::stdin().is_terminal() {
+        confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr).await?;
+    }
     eprintln!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
     let again =
         format!("stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}", args.order_id);
@@ -178,6 +183,32 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     record.extend(describe_serials(recorded.serials));
     record.extend(describe_receipt(recorded.receipt));
     Ok(record)
+}
+
+/// Asks before a payment that would issue nothing, because a recorded payment cannot be changed.
+async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amount_idr: i64) -> Result<(), Failure> {
+    let why = match get(global, order_id, false).await {
+        Ok(found) => why_nothing_is_issued(&found.order.unwrap_or_default(), name, amount_idr),
+        Err(failure) if failure.code == Code::NotFound => Some("there is no such order".to_owned()),
+        // A gateway may record payments, but may not read orders.
+        Err(failure) if failure.code == Code::Denied => None,
+        Err(failure) => return Err(failure),
+    };
+    let Some(why) = why else { return Ok(()) };
+    let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it? [y/N]", rupiah(amount_idr));
+    match output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Failure::new(Code::RefusedForSafety, "the payment was not recorded", "check the order id and --amount-idr")),
+    }
+}
+
+fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> Option<String> {
+    match &order.paid_by {
+        Some(paid) if (paid.gateway.as_str(), paid.payment_id.as_str()) == name => None,
+        Some(paid) => Some(format!("the order was already paid by {}/{}", paid.gateway, paid.payment_id)),
+        None if order.state() == crate::proto::v1::OrderState::Cancelled => Some("the order is cancelled".to_owned()),
+        None => (order.amount_idr != amount_idr).then(|| format!("the order costs {}", rupiah(order.amount_idr))),
+    }
 }
 
 /// Returns the default id of a manual payment.
