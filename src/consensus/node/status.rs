@@ -104,6 +104,16 @@ where
         self.has_leader_contact(&self.inner.raft.metrics().borrow_watched())
     }
 
+    /// Entries that the leader has reported as committed, and that are not applied here yet.
+    #[must_use]
+    pub fn entries_behind(&self) -> u64 {
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let [committed, applied] =
+            [&metrics.cluster_committed, &metrics.last_applied].map(|id| id.as_ref().map_or(0, |id| id.index));
+        committed.saturating_sub(applied)
+    }
+
     fn has_leader_contact(&self, metrics: &RaftMetrics<TypeConfig<RT>>) -> bool {
         let election_timeout_max = self.inner.settings.election_timeout_max;
         match metrics.current_leader {

@@ -56,7 +56,7 @@ impl Ports {
         clients: &Handle,
     ) -> Result<Self, Failure> {
         let (config, listen, protection) = (&loaded.config, &loaded.config.listen, &secrets.protection);
-        let grpc = |tcp, port| protection.grpc(tcp, port, config, running.node.ledger());
+        let grpc = |tcp, port| protection.grpc(tcp, port, config, &running.node);
         let (calls, notices) = (CallMetrics::new(), Arc::<WebhookMetrics>::default());
         let metrics =
             observe::node_metrics(config, running, calls.clone(), notices.clone(), protection.stats.clone(), features, clients);

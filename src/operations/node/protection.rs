@@ -15,10 +15,9 @@ use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::metrics::{Reloaded, SecurityStats};
 use crate::operations::{gateway_secrets, tls_dir};
-use crate::storage::RocksLedger;
-use crate::transport::Listener;
 use crate::transport::gateways::SharedSecrets;
 use crate::transport::security::{Acceptor, Access, Dialer, HttpsCertificate, Port, Tls};
+use crate::transport::{ClusterNode, Listener};
 
 /// Reads the node's own certificates, and the webhook port's.
 ///
@@ -89,9 +88,9 @@ impl Protection {
         Dialer::of_node(self.stats.node.as_ref())
     }
 
-    pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, ledger: &RocksLedger) -> Listener {
+    pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, node: &ClusterNode) -> Listener {
         let (tls, denials) = (self.stats.node.as_ref(), self.stats.denials.clone());
-        let access = Access::new(config.security.enforces_roles(), tls, ledger.clone(), denials);
+        let access = Access::new(config.security.enforces_roles(), tls, node.clone(), denials);
         Listener { acceptor: self.acceptor(port), access, ..tcp.into() }
     }
 

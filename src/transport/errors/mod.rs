@@ -145,6 +145,7 @@ reasons! {
     NotInTime "NOT_IN_TIME" DeadlineExceeded Retry;
     Draining "DRAINING" Unavailable Retry;
     LedgerDiffers "LEDGER_DIFFERS" Unavailable Retry;
+    CatchingUp "CATCHING_UP" Unavailable Retry;
     NotLeader "NOT_LEADER" FailedPrecondition Retry;
     // May have taken effect.
     OutcomeUnknown "OUTCOME_UNKNOWN" DeadlineExceeded Unknown;

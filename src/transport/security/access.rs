@@ -6,6 +6,7 @@
 use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
@@ -25,9 +26,10 @@ use super::rights::Rights;
 use super::table::{self, Allowed};
 use super::tls::{Tls, TlsMode};
 use crate::domain::{Caller, Credential, Role};
-use crate::storage::RocksLedger;
+use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 use crate::storage::access::AccessState;
-use crate::transport::errors::Failure;
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::ledger_node::ClusterNode;
 
 /// The access policy of a node. The default checks nothing.
 #[derive(Clone, Default)]
@@ -39,7 +41,9 @@ struct Policy {
     requires_tls: bool,
     /// The cluster of the node's certificate, or empty without TLS.
     cluster: String,
-    ledger: RocksLedger,
+    node: ClusterNode,
+    /// Until then it cannot know how far behind it is.
+    has_heard_leader: AtomicBool,
     denials: Arc<Denials>,
 }
 
@@ -48,29 +52,59 @@ type Denied = (Denial, String);
 
 impl Access {
     #[must_use]
-    pub fn new(enforces_roles: bool, tls: Option<&Tls>, ledger: RocksLedger, denials: Arc<Denials>) -> Self {
+    pub fn new(enforces_roles: bool, tls: Option<&Tls>, node: ClusterNode, denials: Arc<Denials>) -> Self {
         let requires_tls = tls.is_some_and(|tls| tls.mode == TlsMode::Require);
         let cluster = tls.map(|tls| tls.current().cluster.clone()).unwrap_or_default();
-        Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, denials })))
+        Self(Some(Arc::new(Policy {
+            enforces_roles,
+            requires_tls,
+            cluster,
+            node,
+            has_heard_leader: AtomicBool::new(false),
+            denials,
+        })))
     }
 
     /// Checks a call, and attaches its caller's [`Rights`]. The result ends its response if the
     /// credentials are revoked.
     ///
     /// # Errors
-    /// `TLS_REQUIRED`, `CREDENTIALS_INVALID` or `NOT_PERMITTED`.
+    /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
     pub(crate) fn authorize<B>(&self, request: &mut Request<B>, remote: &Remote) -> Result<Revocable, Failure> {
         let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
-        let (state, level) = policy.ledger.access();
-        let checked = policy.check(request.uri().path(), request.headers(), remote.proof(), &state);
+        let (ledger, path) = (policy.node.ledger(), request.uri().path());
+        // Asked before the keys are read, so that those are at least as new.
+        let is_behind = policy.is_behind();
+        let checked = policy.check(path, request.headers(), remote.proof(), &ledger.access().0);
+        let needs_current_keys = || match &checked {
+            Ok(None | Some((_, Grant::Permanent))) => false,
+            Ok(Some(_)) => table::row(path).is_some_and(|(method, _)| !table::SERVED_WHILE_BEHIND.contains(&method)),
+            Err((denial, _)) => *denial == Denial::CredentialsInvalid && bearer_key(request.headers()).is_some(),
+        };
+        if is_behind && needs_current_keys() {
+            return Err(Failure::new(
+                Reason::CatchingUp,
+                "this node has not caught up with a leader, so it cannot check credentials",
+            ));
+        }
         let checked = checked.map_err(|(denial, message)| policy.denials.deny(denial, remote.address, message))?;
         let Some((caller, grant)) = checked else { return Ok(Revocable::NEVER) };
-        request.extensions_mut().insert(Rights::new(caller, remote.address, level, policy.denials.clone()));
-        Ok(Revocable::new(grant, &policy.ledger))
+        request.extensions_mut().insert(Rights::new(caller, remote.address, ledger.clone(), policy.denials.clone()));
+        Ok(Revocable::new(grant, ledger))
     }
 }
 
 impl Policy {
+    fn is_behind(&self) -> bool {
+        if !self.has_heard_leader.load(Ordering::Relaxed) {
+            if !self.node.hears_leader() {
+                return true;
+            }
+            self.has_heard_leader.store(true, Ordering::Relaxed);
+        }
+        self.node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
+    }
+
     /// Returns the caller, or `None` if the call is allowed without one.
     fn check(
         &self,
@@ -97,7 +131,9 @@ impl Policy {
             return Ok(None);
         }
         let identified = self.identify(headers, proof, state).map_err(invalid)?;
-        if identified.is_none() && self.enforces_roles {
+        // A key would outlast the time in which anonymous callers are served.
+        let guards_keys = !self.cluster.is_empty() && path.starts_with("/stampede.admin.v1.KeyService/");
+        if identified.is_none() && (self.enforces_roles || guards_keys) {
             return Err(invalid(format!("{method} needs a client certificate or an API key")));
         }
         if let Some((caller, _)) =

@@ -5,24 +5,25 @@ use std::sync::Arc;
 
 use super::denials::{Denial, Denials};
 use crate::domain::{AccountId, Caller, Command, FeatureLevel, Role};
+use crate::storage::RocksLedger;
 use crate::transport::errors::Failure;
 
 /// The default is an anonymous caller on a cluster without roles, who may do everything.
-#[derive(Debug, Clone, Default)]
+#[derive(Clone, Default)]
 pub struct Rights(Option<Identified>);
 
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 struct Identified {
     caller: Caller,
     from: Option<IpAddr>,
-    /// The cluster's level when the call arrived.
-    level: FeatureLevel,
+    /// Has the cluster's level, which may rise while a stream is open.
+    ledger: RocksLedger,
     denials: Arc<Denials>,
 }
 
 impl Rights {
-    pub(super) fn new(caller: Caller, from: Option<IpAddr>, level: FeatureLevel, denials: Arc<Denials>) -> Self {
-        Self(Some(Identified { caller, from, level, denials }))
+    pub(super) fn new(caller: Caller, from: Option<IpAddr>, ledger: RocksLedger, denials: Arc<Denials>) -> Self {
+        Self(Some(Identified { caller, from, ledger, denials }))
     }
 
     /// Returns the rights that [`super::Access`] attached to a request.
@@ -47,7 +48,7 @@ impl Rights {
     /// # Errors
     /// `NOT_PERMITTED`.
     pub(crate) fn attribute(&self, command: Command) -> Result<Command, Failure> {
-        let Some(Identified { caller, from, level, denials }) = &self.0 else { return Ok(command) };
+        let Some(Identified { caller, from, ledger, denials }) = &self.0 else { return Ok(command) };
         if !caller.may_give(&command) {
             let what = match (caller.role, &command, caller.accounts()) {
                 (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => {
@@ -63,6 +64,10 @@ impl Rights {
         }
         // Level 0 has no room for a caller. Only the ledger can check a portal's rights to an
         // order, so its command keeps the caller, and is refused there.
-        Ok(if *level >= FeatureLevel::ONE || caller.role == Role::Portal { command.given_by(*caller) } else { command })
+        Ok(if caller.role == Role::Portal || ledger.access().1 >= FeatureLevel::ONE {
+            command.given_by(*caller)
+        } else {
+            command
+        })
     }
 }

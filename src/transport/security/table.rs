@@ -119,6 +119,11 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
     ("grpc.reflection.v1alpha.ServerReflection", &[("ServerReflectionInfo", Anyone)]),
 ];
 
+/// Methods that a node serves although it is too far behind to know of every revocation. They form
+/// the cluster and diagnose the node, and touch no order.
+pub(super) const SERVED_WHILE_BEHIND: [&str; 7] =
+    ["Init", "GetStatus", "ListDigests", "GetLogLevel", "SetLogLevel", "GetMetrics", "CollectDebugFiles"];
+
 /// Returns the row of a request path, `/SERVICE/METHOD`.
 #[must_use]
 pub fn row(path: &str) -> Option<(&'static str, Allowed)> {

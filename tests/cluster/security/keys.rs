@@ -108,3 +108,40 @@ fn grpcurl_connects_as_the_manual_says() {
         assert!(assert_ok(&run(&script)).to_string().contains("20000"));
     }
 }
+
+#[test]
+fn node_that_missed_a_change_of_keys_judges_no_credentials() {
+    let (mut cluster, ca) = secure(3);
+    let (stolen, file) = (ca.client("clerk", "desk"), cluster.path("new.key").display().to_string());
+    cluster.kill(1);
+    cluster.json(None, &["key", "revoke", "--certificate", &stolen]);
+    cluster.json(None, &["key", "create", "clerk", "new", "--file", &file]);
+    [2, 3].into_iter().for_each(|node| cluster.kill(node));
+    cluster.start(1);
+    cluster.until_started(1);
+    let (client, anonymous) = (cluster.client_address(1), ca.anonymous());
+    let read = ["order", "get", "0191b1c2-7a00-7000-8000-000000000001", "--stale", "--server", &client, "--timeout", "3s"];
+    let as_both = |cluster: &_| {
+        [run_as(cluster, &stolen, &read), run_as(cluster, &anonymous, &[&read[..], &["--api-key-file", &file]].concat())]
+    };
+    as_both(&cluster).iter().for_each(|output| assert_refused(output, 8, "has not caught up"));
+    assert_eq!(cluster.statuses().len(), 1, "it can still be diagnosed");
+    [2, 3].into_iter().for_each(|node| cluster.start(node));
+    until("it has caught up", || cluster.same_digest() && cluster.leader().is_some());
+    let [revoked, new] = as_both(&cluster);
+    assert_refused(&revoked, 4, "revoked");
+    assert_refused(&new, 7, "ORDER_UNKNOWN");
+}
+
+#[test]
+fn renewed_certificate_leaves_its_predecessor_to_revoke() {
+    let (cluster, ca) = secure(1);
+    let folder = ca.client("clerk", "desk");
+    let stolen = super::dialer(&folder);
+    let renewed = cluster.stampede(&["cert", "create-client", "clerk", "desk", "--overwrite", "--dir", &ca.anonymous()]);
+    let advice = String::from_utf8(renewed.stderr).unwrap();
+    cluster.json(None, &advice.split_once("run: stampede ").unwrap().1.split_whitespace().collect::<Vec<_>>());
+    let denied = super::denials(&stolen, &cluster.client_address(1), &["/stampede.v1.IssuanceService/RecordPayment"]).unwrap();
+    assert!(denied[0].as_ref().unwrap().message().contains("revoked"));
+    assert_ok(&run_as(&cluster, &folder, &["refund", "list"]));
+}

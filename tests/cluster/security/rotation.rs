@@ -88,6 +88,7 @@ fn running_cluster_moves_to_tls_node_by_node() {
             assert_ok(&cluster.stampede(&["health", "--wait", "--timeout", "60s"]));
         }
         if mode == "prefer" {
+            assert_refused(&cluster.stampede(&["key", "create", "admin", "intruder"]), 4, "needs a client certificate");
             cluster.tls_dir.clone_from(&admin);
             let unprotected = || {
                 cluster

@@ -29,7 +29,7 @@ pub(in crate::operations::cli) enum ContextCommand {
         /// Name of the context
         #[arg(value_parser = parse_name)]
         name: String,
-        /// The nodes, if they use the default ports; this sets all three lists of addresses
+        /// The nodes, if they use the default ports; this outranks --server and --admin
         #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
         hosts: Vec<String>,
         /// Webhook addresses of the nodes, for `webhook replay`
@@ -177,14 +177,14 @@ pub(in crate::operations::cli) fn run(global: &Global, command: ContextCommand) 
     Ok(())
 }
 
-fn updated(mut context: Context, flags: &Global, hosts: &[String], webhook: &[String]) -> Result<Context, Failure> {
+fn updated(context: Context, flags: &Global, hosts: &[String], webhook: &[String]) -> Result<Context, Failure> {
+    let mut context = context.overridden_by(flags)?;
     if !hosts.is_empty() {
         [context.server, context.admin, context.webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
     }
     if !webhook.is_empty() {
         context.webhook = WEBHOOK.resolve(webhook)?;
     }
-    let mut context = context.overridden_by(flags)?;
     for (path, flag) in [(&mut context.tls_dir, &flags.tls_dir), (&mut context.api_key_file, &flags.api_key_file)] {
         let kept = path.take().filter(|_| flag.as_deref() != Some(""));
         *path = kept.map(|kept| std::path::absolute(&kept).unwrap_or(kept));

@@ -98,8 +98,21 @@ impl Authority {
         (params.is_ca, params.use_authority_key_identifier_extension) = (IsCa::ExplicitNoCa, true);
         let key = KeyPair::generate().map_err(failed)?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
+        if matches!(holder, Holder::Client(_)) && folder.join(CERTIFICATE).exists() {
+            keep_for_revocation(folder)?;
+        }
         write_file(&folder.join(AUTHORITIES), &self.trusted, PUBLIC, true)?;
         write_file(&folder.join(KEY), &key.serialize_pem(), PRIVATE, true)?;
         write_file(&folder.join(CERTIFICATE), &certificate.pem(), PUBLIC, true)
     }
+}
+
+/// A certificate stays valid when it is renewed, and can be revoked only from a copy.
+fn keep_for_revocation(folder: &Path) -> Result<(), Failure> {
+    let previous =
+        tls_dir::read_pem(&folder.join(CERTIFICATE)).map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;
+    let copy = folder.join(format!("previous-{}.crt", &blake3::hash(previous.as_bytes()).to_hex()[..8]));
+    write_file(&copy, &previous, PUBLIC, true)?;
+    eprintln!("the previous certificate stays valid; to end that, run: stampede key revoke --certificate {}", copy.display());
+    Ok(())
 }
