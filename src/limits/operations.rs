@@ -153,3 +153,9 @@ pub const SERIAL_KEYS_MAX: usize = 64;
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
 pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
+/// Size of a payout file, which is checked as a whole before any row is settled.
+pub const PAYOUT_FILE_BYTES_MAX: u64 = 256 << 20;
+/// Rows of a payout file that are settled at once.
+pub const PAYOUTS_IN_FLIGHT: usize = 16;
+/// Rows of titles above the header of a table.
+pub const TITLE_ROWS_MAX: usize = 50;

@@ -18,6 +18,7 @@ mod output;
 mod pages;
 mod repair;
 mod security;
+mod time;
 mod version;
 
 use cluster::drain;
@@ -31,6 +32,7 @@ use ledger::events;
 use ledger::order;
 use ledger::payment;
 use ledger::refund;
+use ledger::report;
 use ledger::serial_key;
 use ledger::series;
 use ledger::settings;
@@ -201,6 +203,8 @@ enum Command {
     /// List the refunds due, and record that they were paid out
     #[command(subcommand)]
     Refund(refund::RefundCommand),
+    /// Sum the payments by day and gateway: received, kept, due back and refunded
+    Report(report::ReportArgs),
     /// Follow the ledger's events, one JSON object per line, until Ctrl-C
     Events(events::EventsArgs),
     /// Export and verify the history of every command and its outcome
@@ -292,6 +296,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Series(command) => block_on(series::run(&global, command)),
         Command::SerialKey(command) => block_on(serial_key::run(&global, command)),
         Command::Refund(command) => block_on(refund::run(&global, command)),
+        Command::Report(args) => block_on(report::run(&global, args)),
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),
         Command::Backup(command) => block_on(backup::run(&global, command)),

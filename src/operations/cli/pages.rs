@@ -91,6 +91,7 @@ impl<'a> ListRenderer<'a> {
             // A filter may leave pages empty. An empty list still prints its header or `[]`.
             _ if is_empty && !(is_first && is_last) => String::new(),
             Format::Yaml => output::yaml(&output::array(records)),
+            Format::Csv => output::csv(is_first.then_some(self.columns), &records),
             Format::Table => self.table(&records, is_first),
         }
     }
@@ -167,7 +168,7 @@ mod tests {
         let whole = &[&["a", "b", "c"][..]];
         let splits: [&[&[&str]]; 4] =
             [&[&["a"], &["b", "c"]], &[&[], &["a", "b"], &[], &["c"]], &[&["a", "b", "c"], &[]], &[&[], &["a", "b", "c"]]];
-        for format in [Format::Json, Format::Yaml, Format::Table] {
+        for format in [Format::Json, Format::Yaml, Format::Csv, Format::Table] {
             for pages in splits {
                 assert_eq!(text(format, pages), text(format, whole), "{format:?} of {pages:?}");
             }

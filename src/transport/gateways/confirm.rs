@@ -1,4 +1,5 @@
-//! Checks of an authentic notification against the ledger, and against the gateway's current status.
+//! Checks of an authentic notification against the ledger, and against the gateway's current
+//! status.
 
 use tokio::time::Instant;
 
@@ -88,8 +89,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(found.is_some())
     }
 
-    /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway says
-    /// that it is paid: then only an earlier attempt has ended.
+    /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway
+    /// says that it is paid: then only an earlier attempt has ended.
     pub(super) async fn handle_ended(
         &self,
         words: &str,

@@ -98,8 +98,8 @@ pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
 }
 
 /// Returns the order id with which a merchant id begins, if something else was appended to it. Only
-/// the ledger knows whether that order is ours. The payment keeps the name of a foreign one, because
-/// the rest may be personal data, and because earlier releases recorded it under that name.
+/// the ledger knows whether that order is ours. The payment keeps the name of a foreign one,
+/// because the rest may be personal data, and because earlier releases recorded it under that name.
 pub(super) fn parse_extended_order(id: &str) -> Option<OrderId> {
     OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }

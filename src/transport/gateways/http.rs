@@ -4,7 +4,8 @@
 //! them, confirm with the gateway if that is configured, commit and apply `RecordPayment`, respond
 //! with 2xx. Gateways resend a notification until they see a 2xx, and give up on a silent server.
 //! So anything that prevents recording the payment yields a 503 within
-//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], plus the wait for Midtrans' status, and a duplicate yields a 200 without a second effect.
+//! [`limits::WEBHOOK_RESPONSE_TIMEOUT`], plus the wait for Midtrans' status, and a duplicate yields
+//! a 200 without a second effect.
 //!
 //! | status | `outcome` | meaning |
 //! |---|---|---|

@@ -69,8 +69,8 @@ struct Status {
 }
 
 impl Status {
-    /// Whether this is an attempt that was never paid. Several attempts share one `order_id`. A card
-    /// is the exception: its authorisation is signed like a payment, and can expire.
+    /// Whether this is an attempt that was never paid. Several attempts share one `order_id`. A
+    /// card is the exception: its authorisation is signed like a payment, and can expire.
     fn is_abandoned(&self) -> bool {
         let method = self.payment_type.as_ref().and_then(Value::as_str);
         ["expire", "failure"].contains(&self.transaction_status.as_str())

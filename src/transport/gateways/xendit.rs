@@ -21,8 +21,8 @@
 //! other format is unknown, and Xendit resends it until an operator has investigated.
 //!
 //! An invoice is reported twice, as PAID and as SETTLED, and its id makes both the same payment.
-//! A session and its capture are one payment too. Any other two formats carry different ids, so the second would
-//! look like another payment and become a refund due.
+//! A session and its capture are one payment too. Any other two formats carry different ids, so the
+//! second would look like another payment and become a refund due.
 
 use serde::Deserialize;
 
@@ -299,7 +299,8 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     Stage::Other(told)
 }
 
-/// Matches `refund.succeeded`, card disputes, and wallet voids and refunds. A failed one reversed nothing.
+/// Matches `refund.succeeded`, card disputes, and wallet voids and refunds. A failed one reversed
+/// nothing.
 fn is_reversal(event: &str) -> bool {
     ["refund.", "dispute.", "chargeback.", "ewallet.void", "ewallet.refund"].iter().any(|kind| event.starts_with(kind))
         && !event.ends_with(".failed")

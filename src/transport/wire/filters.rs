@@ -1,6 +1,6 @@
 //! Validated filters of order and payment lists.
 
-use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, Payment, Refund};
+use crate::domain::{AccountId, Gateway, LedgerTime, LedgerView, Order, OrderId, Payment, Refund};
 use crate::proto::{admin, v1};
 use crate::transport::wire;
 
@@ -18,6 +18,7 @@ pub struct PaymentFilter {
     pub gateway: Option<Gateway>,
     /// Account of the order that the payment is for.
     pub account: Option<AccountId>,
+    pub order: Option<OrderId>,
     pub recorded: Period,
 }
 
@@ -56,7 +57,11 @@ impl PaymentFilter {
         payment: Payment,
     ) -> Result<Option<(Payment, Option<Refund>)>, V::Error> {
         let is_of_gateway = self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
-        if !is_of_gateway || !self.recorded.holds(payment.recorded_at) || !self.matches_account(view, &payment)? {
+        if !is_of_gateway
+            || !self.recorded.holds(payment.recorded_at)
+            || self.order.is_some_and(|order| order != payment.order)
+            || !self.matches_account(view, &payment)?
+        {
             return Ok(None);
         }
         let refund = view.refund(&payment.name)?;

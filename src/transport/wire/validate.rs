@@ -257,6 +257,7 @@ pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFil
         states: states(&request.states, "must be PaymentState values other than UNSPECIFIED")?,
         gateway: optional(&request.gateway, Gateway::new).field("gateway")?,
         account: optional(&request.account_id, AccountId::new).field("account_id")?,
+        order: optional(&request.order_id, OrderId::parse).field("order_id")?,
         recorded: period(request.recorded_from_ms, request.recorded_until_ms, ["recorded_from_ms", "recorded_until_ms"])?,
     })
 }

@@ -4,3 +4,4 @@ mod audit;
 mod clerk;
 mod commands;
 mod diagnostics;
+mod finance;

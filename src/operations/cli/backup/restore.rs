@@ -1,17 +1,16 @@
 //! `backup restore`: writes the first data directory of a new cluster.
 
-use chrono::{DateTime, FixedOffset};
 use clap::Args;
 use serde_json::json;
 
 use super::super::exit::Failure;
+use super::super::time::Time;
 use super::super::{ConfigArgs, Global, configuration};
 use super::loss::{self, FloorArgs};
 use super::{Steps, TargetArg, inspect};
 use crate::domain::LedgerTime;
 use crate::operations::backup::catalog;
 use crate::operations::backup::target::Target;
-use crate::operations::config::input;
 use crate::operations::restore::NewNode;
 use crate::operations::restore::from_backup::{self, RestorePoint, Source};
 
@@ -39,11 +38,12 @@ pub(in crate::operations::cli) struct RestoreArgs {
     cluster_id: Option<String>,
 }
 
-/// Requires an offset, because a wrong guess would lose hours of orders.
+/// Requires an offset or a zone, because a wrong guess would lose hours of orders.
 fn parse_time(text: &str) -> Result<LedgerTime, String> {
-    let time = input::unquote(text).parse::<DateTime<FixedOffset>>();
-    let time = time.map_err(|_| "must have a date, a time and an offset, such as 2024-09-02T14:00:00+07:00, or Z for UTC")?;
-    u64::try_from(time.timestamp_millis()).map(LedgerTime).map_err(|_| "must be later than 1970".to_owned())
+    match Time::parse(text) {
+        Ok(Time::UnixMs(ms)) => Ok(LedgerTime(ms.unsigned_abs())),
+        _ => Err("must have a date, a time, and an offset or a zone, such as 2024-09-02T14:00:00+07:00".to_owned()),
+    }
 }
 
 pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {

@@ -34,7 +34,7 @@ async fn status(global: &Global) -> Result<(), Failure> {
     let status =
         servers.call(&call, async |to| Client::new(to.channel()).get_upgrade_status(to.request(message)).await).await?;
     let members = status.members.iter().map(describe).collect();
-    if global.output == Format::Table {
+    if matches!(global.output, Format::Table | Format::Csv) {
         output::print_records(global.output, &["node", "role", "supported_level", "data_level"], members);
     } else {
         let record = vec![

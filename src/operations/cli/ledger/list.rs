@@ -1,8 +1,6 @@
 //! `order list` and `payment list`: filtered lists from one snapshot of the ledger.
 
 use std::cell::RefCell;
-use std::ops::Range;
-use std::time::SystemTime;
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -15,10 +13,10 @@ use crate::operations::cli::connection::{Attempt, Call, Servers};
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output::Record;
 use crate::operations::cli::pages::{self, Page, Printed, page_size};
-use crate::operations::config::input;
+use crate::operations::cli::time::PeriodArgs;
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
-use crate::proto::v1::{Order, OrderState, ReadMark};
+use crate::proto::v1::{Order, OrderState, Payment, ReadMark};
 
 #[derive(Debug, Args)]
 pub(crate) struct OrdersArgs {
@@ -40,6 +38,9 @@ pub(crate) struct PaymentsArgs {
     /// Only payments through this gateway
     #[arg(long)]
     gateway: Option<String>,
+    /// Only payments for this order
+    #[arg(long, value_name = "ORDER_ID")]
+    order: Option<uuid::Uuid>,
     /// Only payments for orders of this account
     #[arg(long)]
     account: Option<String>,
@@ -49,12 +50,8 @@ pub(crate) struct PaymentsArgs {
 
 #[derive(Debug, Args)]
 struct Common {
-    /// Start time, inclusive: 2024-09-02 or 2024-09-02T07:00:00Z (both UTC), or Unix milliseconds
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    from: Option<i64>,
-    /// End time, exclusive
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    until: Option<i64>,
+    #[command(flatten)]
+    period: PeriodArgs,
     /// Maximum number of records; unlimited by default
     #[arg(long, value_name = "COUNT")]
     limit: Option<u32>,
@@ -81,29 +78,6 @@ enum PaymentStateArg {
     Refunded,
 }
 
-/// Numbers of 13 digits, which cover the years 2001 to 2286. Other numbers are probably Unix
-/// seconds or dates, such as 20240902, 202409020700 or 20240902070000.
-const PLAUSIBLE_UNIX_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
-
-/// Parses a time into Unix milliseconds. The result is positive, because the API treats 0 as
-/// unbounded.
-fn parse_time(text: &str) -> Result<i64, String> {
-    let text = &input::trim(text).to_ascii_uppercase();
-    let ms = match text.parse::<i64>() {
-        Ok(ms) if PLAUSIBLE_UNIX_MS.contains(&ms) => ms,
-        Ok(_) => return Err("must be a date such as 2024-09-02, or Unix milliseconds of 13 digits".to_owned()),
-        Err(_) => {
-            let midnight = format!("{text}T00:00:00Z");
-            let time = humantime::parse_rfc3339_weak(text).or_else(|error| {
-                humantime::parse_rfc3339(&midnight).map_err(|_| format!("must be a time such as 2024-09-02T07:00:00Z: {error}"))
-            })?;
-            let since = time.duration_since(SystemTime::UNIX_EPOCH).map_err(|_| "must be later than 1970".to_owned())?;
-            i64::try_from(since.as_millis()).map_err(|_| "is too far in the future".to_owned())?
-        }
-    };
-    if ms > 0 { Ok(ms) } else { Err("must be later than 1970".to_owned()) }
-}
-
 pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Failure> {
     let states = args.state.iter().map(|state| match state {
         OrderStateArg::AwaitingPayment => OrderState::AwaitingPayment.into(),
@@ -112,13 +86,14 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
         OrderStateArg::Expired => OrderState::Expired.into(),
         OrderStateArg::Voided => OrderState::Voided.into(),
     });
+    let [from, until] = args.common.period.bounds()?;
     let mut request = ListOrdersRequest {
         page_size: page_size(args.common.limit),
         page_token: String::new(),
         states: states.collect(),
         account_id: args.account.unwrap_or_default(),
-        placed_from_ms: args.common.from.unwrap_or(0),
-        placed_until_ms: args.common.until.unwrap_or(0),
+        placed_from_ms: from,
+        placed_until_ms: until,
     };
     let mut list = List::new(global, "listing orders");
     let columns = ["order_id", "account_id", "series", "quantity", "amount_idr", "state", "placed_at_ms", "paid_by"];
@@ -140,14 +115,16 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         PaymentStateArg::RefundDue => PaymentState::RefundDue.into(),
         PaymentStateArg::Refunded => PaymentState::Refunded.into(),
     });
+    let [from, until] = args.common.period.bounds()?;
     let mut request = ListPaymentsRequest {
         page_size: page_size(args.common.limit),
         page_token: String::new(),
         states: states.collect(),
         gateway: args.gateway.unwrap_or_default(),
-        recorded_from_ms: args.common.from.unwrap_or(0),
-        recorded_until_ms: args.common.until.unwrap_or(0),
+        recorded_from_ms: from,
+        recorded_until_ms: until,
         account_id: args.account.unwrap_or_default(),
+        order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
     };
     let mut list = List::new(global, "listing payments");
     let page = async |page_token| {
@@ -155,12 +132,34 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         let page =
             list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
         list.mark = page.mark;
-        let records = page.payments.into_iter().map(|payment| payment::describe(global.output, payment)).collect();
+        // A node of an earlier release ignores this filter.
+        let wanted =
+            page.payments.into_iter().filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
+        let records = wanted.map(|payment| payment::describe(global.output, payment)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payments", printed.as_ref());
     Ok(())
+}
+
+/// Passes on every payment that matches, as of the log index that it returns.
+pub(super) async fn each_payment(
+    global: &Global,
+    filter: ListPaymentsRequest,
+    mut take: impl FnMut(Payment),
+) -> Result<u64, Failure> {
+    let (mut list, mut request) =
+        (List::new(global, "listing payments"), ListPaymentsRequest { page_size: page_size(None), ..filter });
+    loop {
+        let page =
+            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        page.payments.into_iter().for_each(&mut take);
+        if page.next_page_token.is_empty() {
+            return Ok(page.mark.unwrap_or_default().read_index);
+        }
+        request.page_token = page.next_page_token;
+    }
 }
 
 /// Paged list, pinned to the node that served the first page and holds the snapshot.
@@ -205,27 +204,4 @@ fn describe_order(order: Order) -> Record {
         ("placed_at_ms", json!(order.placed_at_ms)),
         ("paid_by", json!(order.paid_by.map(|payment| format!("{}/{}", payment.gateway, payment.payment_id)))),
     ]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn parses_milliseconds_dates_and_timestamps() {
-        assert_eq!(parse_time("1725260400000"), Ok(1_725_260_400_000));
-        assert_eq!(parse_time("2024-09-02T07:00:00Z"), Ok(1_725_260_400_000));
-        assert_eq!(parse_time("2024-09-02"), Ok(1_725_235_200_000));
-        // The API treats 0 as unbounded, so "before 1970" would match everything.
-        for bad in ["yesterday", "2024-13-01", "0", "-1", "1970-01-01"] {
-            assert!(parse_time(bad).is_err(), "{bad}");
-        }
-    }
-
-    #[test]
-    fn rejects_compact_dates_and_unix_seconds() {
-        for bad in ["2024", "20240902", "202409020700", "20240902070000", "1725260400"] {
-            assert!(parse_time(bad).is_err_and(|why| why.contains("2024-09-02")), "{bad}");
-        }
-    }
 }

@@ -5,6 +5,7 @@ pub(super) mod list;
 pub(super) mod order;
 pub(super) mod payment;
 pub(super) mod refund;
+pub(super) mod report;
 pub(super) mod serial_key;
 pub(super) mod series;
 pub(super) mod settings;

@@ -42,8 +42,8 @@ pub(super) fn read(file: &Path) -> Result<Vec<Notification>, Failure> {
         .map_err(|(line, why)| Failure::new(Code::Usage, format!("line {line} is not a valid notification: {why}"), FORM))
 }
 
-/// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays and
-/// files that were joined all work.
+/// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays
+/// and files that were joined all work.
 fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
     let (mut notifications, mut line) = (Vec::new(), 1);
     loop {

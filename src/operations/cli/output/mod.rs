@@ -1,16 +1,20 @@
-//! Output formatting: tables for people, JSON and YAML for programs. Data goes to standard output,
-//! and messages to standard error.
+//! Output formatting: tables for people, JSON and YAML for programs, CSV for spreadsheets. Data
+//! goes to standard output, and messages to standard error.
 //!
 //! A key that ends in `_at_ms` is a timestamp: Unix milliseconds in JSON and YAML, a date in a
 //! table.
 
+mod spreadsheet;
+
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 
 use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
 
+pub(super) use self::spreadsheet::csv;
 use super::exit::{Code, Failure};
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
 use crate::operations::config::input;
@@ -20,6 +24,7 @@ pub(super) enum Format {
     Table,
     Json,
     Yaml,
+    Csv,
 }
 
 /// Named values in display order.
@@ -27,6 +32,9 @@ pub(super) type Record = Vec<(&'static str, Value)>;
 
 /// Prints one record, as a line for each value or as one object.
 pub(super) fn print_record(format: Format, record: Record) {
+    if format == Format::Csv {
+        return print(&csv(Some(&[]), &[record]));
+    }
     if format != Format::Table {
         return print_value(format, &object(record));
     }
@@ -40,20 +48,23 @@ pub(super) fn print_record(format: Format, record: Record) {
 pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Record>) {
     match format {
         Format::Table => print_line(&table(columns, &records)),
-        _ => print_value(format, &array(records)),
+        Format::Csv => print(&csv(Some(columns), &records)),
+        Format::Json | Format::Yaml => print_value(format, &array(records)),
     }
 }
 
 /// Like [`print_records`], for one of many refreshes. On a terminal it replaces the previous one.
-/// JSON gets a line for each refresh, and YAML a document.
+/// JSON gets a line for each refresh, YAML a document, and CSV further rows.
 ///
 /// # Errors
 /// Fails if standard output is closed or cannot be written.
 pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
+    static HAS_REFRESHED: AtomicBool = AtomicBool::new(false);
     let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
     let text = match format {
         Format::Table => format!("{clear}{}\n", table(columns, &records)),
         Format::Json => format!("{}\n", array(records)),
+        Format::Csv => csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records),
         Format::Yaml => format!("---\n{}", yaml(&array(records))),
     };
     write(&text)
@@ -120,7 +131,7 @@ pub(super) fn date(unix_ms: u64) -> Option<String> {
 fn print_value(format: Format, value: &Value) {
     match format {
         Format::Yaml => print(&yaml(value)),
-        Format::Table | Format::Json => print_line(&format!("{value:#}")),
+        Format::Table | Format::Json | Format::Csv => print_line(&format!("{value:#}")),
     }
 }
 
