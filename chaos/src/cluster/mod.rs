@@ -50,7 +50,7 @@ use node::Control;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
-pub(crate) use restore::RestoreSource;
+pub(crate) use restore::{RestoreSource, archived_through};
 
 #[doc(hidden)]
 pub use crate::aliases::cluster::*;

@@ -17,6 +17,8 @@ use crate::scenario::{DisasterKind, Scenario, merge};
 
 /// The name of the backup target in its storage folder.
 pub(super) const TARGET: &str = "target";
+/// The folder of a target's audit segments.
+const ARCHIVE: &str = "audit";
 /// The name of a survivor's data directory once it is moved aside.
 pub(super) const SURVIVOR: &str = "survivor";
 /// The storage folder, next to the nodes' folders, while they can reach it and afterwards.
@@ -37,6 +39,12 @@ struct RecoveryPlan {
     kept_through: u64,
 }
 
+/// The part of the output of `backup create` that the tool uses.
+#[derive(Deserialize)]
+struct CreatedBackup {
+    log_index: u64,
+}
+
 /// The scenario's settings for each node, with a backup target if its disaster needs one.
 pub(super) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<Table> {
     let mut settings = scenario.cluster.config.clone();
@@ -53,11 +61,32 @@ fn text(path: &Path) -> anyhow::Result<&str> {
     path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
 }
 
+/// The last log index that a target's archive reaches from `index` without a gap, going by the
+/// names of its segments: `audit/FIRST-LAST-HASH`.
+pub(crate) fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
+    let files = match std::fs::read_dir(target.join(ARCHIVE)) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),
+        files => files?.collect::<Result<Vec<_>, _>>()?,
+    };
+    let mut segments: Vec<_> = files.iter().filter_map(|file| segment_span(file.file_name().to_str()?)).collect();
+    segments.sort_unstable();
+    Ok(segments.into_iter().fold(index, |end, (first, last)| if first <= end + 1 { end.max(last) } else { end }))
+}
+
+/// Returns `None` for an unfinished upload, which has a suffix after its hash.
+fn segment_span(name: &str) -> Option<(u64, u64)> {
+    let (first, rest) = name.split_once('-')?;
+    let (last, _) = rest.split_once('-').filter(|(_, hash)| blake3::Hash::from_hex(hash).is_ok())?;
+    Some((first.parse().ok()?, last.parse().ok()?))
+}
+
 impl Node {
-    /// Runs `backup create` against this node.
-    pub(crate) async fn back_up(&self) -> anyhow::Result<()> {
+    /// Runs `backup create` against this node, and returns the backup's log index.
+    pub(crate) async fn back_up(&self) -> anyhow::Result<u64> {
         let target = self.storage(REACHABLE)?.join(TARGET);
-        self.operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin]).await.map(drop)
+        let printed = self.operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin]).await?;
+        let created: CreatedBackup = serde_json::from_slice(&printed).context("parsing the output of `backup create`")?;
+        Ok(created.log_index)
     }
 
     /// Moves the backup target out of all nodes' reach, possibly in the middle of a write. Returns
@@ -129,5 +158,21 @@ impl Cluster {
         let (kept, planned) = (announced.kept_through, planned.unwrap_or(announced.kept_through));
         ensure!(kept == planned, "`recover apply` kept the log through index {kept}, but `recover plan` said {planned}");
         Ok(announced)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn archive_ends_at_a_gap_or_an_unfinished_upload() {
+        let (target, hash) = (tempfile::tempdir().unwrap(), "07".repeat(32));
+        assert_eq!(archived_through(target.path(), 12).unwrap(), 12);
+        std::fs::create_dir(target.path().join(ARCHIVE)).unwrap();
+        for (first, last, suffix) in [(10, 19, ""), (20, 29, ""), (30, 39, "#1"), (40, 49, "")] {
+            std::fs::write(target.path().join(format!("{ARCHIVE}/{first:020}-{last:020}-{hash}{suffix}")), "").unwrap();
+        }
+        assert_eq!([8, 9, 12, 35].map(|index| archived_through(target.path(), index).unwrap()), [8, 29, 29, 35]);
     }
 }

@@ -19,7 +19,7 @@ use tonic_types::StatusExt;
 
 use super::phases::Collectors;
 use crate::cluster::collect::{LogTail, audit};
-use crate::cluster::{Cluster, Node, RestoreSource};
+use crate::cluster::{Cluster, Node, RestoreSource, archived_through};
 use crate::history::{CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder};
 use crate::limits;
 use crate::proto::admin::{ListSeriesRequest, WatchLedgerRequest};
@@ -114,10 +114,12 @@ impl Rehearsal<'_> {
 
     /// The archive gets one `lag` in which to extend the backup.
     async fn back_up_and_cut_off(&self, node: &Node) -> anyhow::Result<Remains> {
-        let index = read_index(node).await?;
-        node.back_up().await?;
+        let acknowledged = read_index(node).await?;
+        let backed_up = node.back_up().await?;
         sleep(self.disaster.lag.get()).await;
-        Ok(Remains { source: RestoreSource::Backup(node.cut_off_backups()?), index })
+        let target = node.cut_off_backups()?;
+        let archived = archived_through(&target, backed_up).context("listing the archive")?;
+        Ok(Remains { source: RestoreSource::Backup(target), index: acknowledged.max(archived) })
     }
 
     /// Stops the largest minority in order, so that each survivor keeps what it has applied.
