@@ -83,6 +83,9 @@ async fn measure() -> Result<(), BenchError> {
     if wanted("overload") {
         overload().await?;
     }
+    if wanted("tls") {
+        support::tls::with_and_without().await?;
+    }
     // It takes ten minutes and 12 GB of disk, so it runs only if it is named.
     if names.iter().any(|name| name == "backup") {
         support::backup::backup_and_restore().await?;

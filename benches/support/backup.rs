@@ -64,7 +64,7 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
 /// Runs a command that must succeed, and returns its duration and output.
 fn run(args: &[&str]) -> impl Future<Output = (Duration, Value)> + use<> {
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-    command.args(args).args(["-o", "json"]);
+    command.env("STAMPEDE_CONTEXT", "none").args(args).args(["-o", "json"]);
     let timed = move || {
         let (begun, output) = (Instant::now(), command.output().expect("stampede starts"));
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

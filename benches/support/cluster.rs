@@ -1,5 +1,6 @@
 //! Three `stampede node` processes with a data directory each. They are killed when this is dropped.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
@@ -7,10 +8,11 @@ use std::time::{Duration, Instant};
 
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest};
+use stampede::transport::security::{Dialer, KeyPair, read_certificates};
 use tempfile::TempDir;
 use tonic::transport::Channel;
 
-use super::load::lazy_channel;
+use super::load::{lazy_channel, lazy_channel_with};
 use super::scrape::get;
 
 /// How long a condition may take to come true.
@@ -29,6 +31,8 @@ pub struct Cluster {
     folder: TempDir,
     ports: Vec<Ports>,
     processes: Vec<Option<Child>>,
+    /// The dialer of each role. Empty without TLS.
+    dialers: BTreeMap<&'static str, Dialer>,
 }
 
 impl Cluster {
@@ -38,9 +42,33 @@ impl Cluster {
 
     /// Appends `sections` to each node's configuration.
     pub async fn start_with(sections: &str) -> Self {
+        Self::start_in(TempDir::new().expect("temporary folder"), sections, BTreeMap::new()).await
+    }
+
+    /// Requires TLS on every port, and enforces roles. Each role's name is `bench`.
+    pub async fn start_with_tls() -> Self {
         let folder = TempDir::new().expect("temporary folder");
+        let certs = folder.path().join("certs");
+        let cert = |arguments: &[&str]| {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+            command.env("STAMPEDE_CONTEXT", "none").arg("cert").args(arguments).arg("--dir").arg(&certs);
+            assert!(command.stdout(Stdio::null()).status().expect("stampede starts").success(), "cert {arguments:?}");
+        };
+        cert(&["create-ca", "bench"]);
+        cert(&["create-node", "localhost"]);
+        let dialers = ["portal", "clerk", "admin"].map(|role| {
+            cert(&["create-client", role, "bench"]);
+            let read = |name| fs::read_to_string(certs.join(format!("{role}-bench/{name}"))).expect("a client's file");
+            let pair = KeyPair::from_pem(&read("tls.crt"), &read("tls.key")).expect("a key pair");
+            (role, Dialer::of_client(&read_certificates(&read("ca.crt")).expect("a CA"), Some(&pair)).expect("a dialer"))
+        });
+        let sections = format!("[security]\ntls_dir = \"{}/localhost\"\n", certs.display());
+        Self::start_in(folder, &sections, dialers.into()).await
+    }
+
+    async fn start_in(folder: TempDir, sections: &str, dialers: BTreeMap<&'static str, Dialer>) -> Self {
         fs::write(folder.path().join("serials.key"), "07".repeat(32)).expect("key file");
-        let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None] };
+        let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None], dialers };
         for node in cluster.nodes() {
             fs::write(cluster.config_file(node), cluster.config(node) + sections).expect("configuration file");
         }
@@ -135,8 +163,13 @@ impl Cluster {
         self.processes[index(node)] = Some(child);
     }
 
+    /// With TLS, the channel presents the certificate of `role`.
+    pub fn channel(&self, address: &str, role: &str) -> Channel {
+        self.dialers.get(role).map_or_else(|| lazy_channel(address), |dialer| lazy_channel_with(address, dialer.clone()))
+    }
+
     pub fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
-        AdminServiceClient::new(lazy_channel(&self.admin_address(node)))
+        AdminServiceClient::new(self.channel(&self.admin_address(node), "admin"))
     }
 
     pub async fn status(&self, node: u64) -> Option<GetStatusResponse> {

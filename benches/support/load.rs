@@ -6,8 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use hyper_util::client::legacy::connect::HttpConnector;
 use stampede::proto::v1;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede::transport::security::{Connector, Dialer};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
@@ -20,12 +22,21 @@ use super::failed::BenchError;
 const HTTP2_WINDOW_BYTES: u32 = 4 << 20;
 
 pub fn lazy_channel(address: &str) -> Channel {
+    endpoint(address).connect_lazy()
+}
+
+pub fn lazy_channel_with(address: &str, dialer: Dialer) -> Channel {
+    let mut tcp = HttpConnector::new();
+    tcp.set_nodelay(true);
+    endpoint(address).connect_with_connector_lazy(Connector::Tcp(tcp, dialer))
+}
+
+fn endpoint(address: &str) -> Endpoint {
     Endpoint::from_shared(format!("http://{address}"))
         .expect("address")
         .tcp_nodelay(true)
         .initial_stream_window_size(HTTP2_WINDOW_BYTES)
         .initial_connection_window_size(HTTP2_WINDOW_BYTES)
-        .connect_lazy()
 }
 
 pub async fn channels(address: &str, count: usize) -> Vec<Channel> {
@@ -38,7 +49,8 @@ impl Buyer {
     pub fn order() -> v1::PlaceOrderRequest {
         v1::PlaceOrderRequest {
             order_id: Uuid::now_v7().to_string(),
-            account_id: "bench".into(),
+            // With roles, the portal `bench` owns this account.
+            account_id: "bench.a".into(),
             series_code: "BEN".into(),
             quantity: 2,
         }
@@ -116,15 +128,29 @@ where
 
 /// One order a call; the latency is that of placing and paying together.
 pub async fn unary(channels: &[Channel], in_flight: usize, length: Duration) -> Result<Window, BenchError> {
+    unary_in_roles(channels, channels, in_flight, length).await
+}
+
+fn client_of(channels: &[Channel], caller: usize) -> IssuanceServiceClient<Channel> {
+    IssuanceServiceClient::new(channels[caller % channels.len()].clone())
+}
+
+/// Like [`unary`], with separate connections for orders and for payments.
+pub async fn unary_in_roles(
+    portal: &[Channel],
+    clerk: &[Channel],
+    in_flight: usize,
+    length: Duration,
+) -> Result<Window, BenchError> {
     window(in_flight, length, |caller| {
-        let client = IssuanceServiceClient::new(channels[caller % channels.len()].clone());
+        let clients = (client_of(portal, caller), client_of(clerk, caller));
         move || {
-            let mut client = client.clone();
+            let (mut portal, mut clerk) = clients.clone();
             async move {
                 let order = Buyer::order();
                 let payment = Buyer::payment(&order.order_id);
-                client.place_order(order).await.map_err(|status| BenchError::call("an order", &status))?;
-                let paid = client.record_payment(payment).await.map_err(|status| BenchError::call("a payment", &status))?;
+                portal.place_order(order).await.map_err(|status| BenchError::call("an order", &status))?;
+                let paid = clerk.record_payment(payment).await.map_err(|status| BenchError::call("a payment", &status))?;
                 assert_eq!(paid.get_ref().outcome(), v1::PaymentOutcome::Applied);
                 Ok(1)
             }
@@ -153,13 +179,24 @@ fn all_done(answer: &v1::SubmitBatchResponse) -> Result<(), BenchError> {
 
 /// `size` orders are placed in one call, then paid in one call.
 pub async fn batches(channels: &[Channel], callers: usize, size: usize, length: Duration) -> Result<Window, BenchError> {
+    batches_in_roles(channels, channels, callers, size, length).await
+}
+
+/// Like [`batches`], with separate connections for orders and for payments.
+pub async fn batches_in_roles(
+    portal: &[Channel],
+    clerk: &[Channel],
+    callers: usize,
+    size: usize,
+    length: Duration,
+) -> Result<Window, BenchError> {
     window(callers, length, |caller| {
-        let client = IssuanceServiceClient::new(channels[caller % channels.len()].clone());
+        let clients = (client_of(portal, caller), client_of(clerk, caller));
         move || {
-            let mut client = client.clone();
+            let (portal, clerk) = clients.clone();
             async move {
                 let (orders, payments) = commands(size);
-                for commands in [orders, payments] {
+                for (mut client, commands) in [(portal, orders), (clerk, payments)] {
                     let request = v1::SubmitBatchRequest { batch_id: 0, commands };
                     let answer = client.submit_batch(request).await.map_err(|status| BenchError::call("a batch", &status))?;
                     all_done(answer.get_ref())?;
@@ -182,7 +219,7 @@ pub async fn streams(
 ) -> Result<Window, BenchError> {
     let mut lanes = Vec::new();
     for stream in 0..streams {
-        lanes.push(BatchStream::open(IssuanceServiceClient::new(channels[stream % channels.len()].clone())).await?);
+        lanes.push(BatchStream::open(client_of(channels, stream)).await?);
     }
     window(streams * in_flight, length, |caller| {
         let lane = lanes[caller % lanes.len()].clone();

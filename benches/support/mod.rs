@@ -8,5 +8,6 @@ pub mod overload;
 pub mod restarts;
 pub mod rush;
 pub mod scrape;
+pub mod tls;
 #[path = "../../tests/cluster/unsent.rs"]
 pub mod unsent;
