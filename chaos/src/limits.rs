@@ -92,6 +92,8 @@ pub const LATE_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub const LATE_CALLS_MAX: u32 = 1 << 20;
 /// Protocol violations that are reported individually.
 pub const PROTOCOL_VIOLATIONS_MAX: usize = 100;
+/// Failed calls that are described individually if there are more than `bounds.failed_calls`.
+pub const FAILED_CALLS_SHOWN_MAX: usize = 10;
 /// Commands in one stream batch. It is small so that a portal's batch does not fill a log entry.
 pub const STREAM_BATCH_MAX: usize = 64;
 /// Time for which a stream waits for more commands before it sends a batch.
@@ -156,6 +158,13 @@ pub const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
 pub const CRASH_LOOP_LIFE_MAX: Duration = Duration::from_millis(100);
 /// Time for which a slow disk works between two stalls: enough for a few syncs.
 pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
+/// Time for one `stampede cert` command, which syncs a few small files.
+pub const CERT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
+/// Time for a node to take one step of a certificate rotation. It reloads within about a second,
+/// but an overlapping fault may pause it.
+pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
+/// Pause before each probe of a rotation, which costs the node a handshake.
+pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for a drained leader to transfer leadership: enough for many attempts.
 pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
 /// Age of the backup that a node is started from. Many entries are acknowledged in that time.

@@ -114,7 +114,8 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
 }
 
 fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
-    let (scenario, text) = match Scenario::load(&arguments.scenario) {
+    let loaded = Scenario::load(&arguments.scenario);
+    let (scenario, text) = match if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded } {
         Ok(loaded) => loaded,
         Err(error) => return Ok(usage(&error)),
     };
@@ -149,7 +150,8 @@ fn run_scenario(arguments: RunArguments) -> anyhow::Result<Exit> {
         Nodes::Found { .. } => "stampede-chaos".to_owned(),
     };
     let fail_on = arguments.gate.fail_on;
-    let command = format!("{call} run {} --seed {seed}{named}{}", arguments.scenario, fail_on.flag());
+    let tls = if arguments.tls { " --tls" } else { "" };
+    let command = format!("{call} run {} --seed {seed}{tls}{named}{}", arguments.scenario, fail_on.flag());
     let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
     let options = Options { scenario, text, seed, out: arguments.out, nodes, live, metrics: arguments.metrics, command };
     let (folder, judgement) = drill_failing_on(fail_on, &options, &Interrupt::listen()?)?;

@@ -196,6 +196,9 @@ pub(crate) struct RunArguments {
     /// feature level 0, which needs a build with drill-controls).
     #[arg(long, conflicts_with = "cluster")]
     pub(crate) previous_binary: Option<PathBuf>,
+    /// Run the local nodes with TLS and roles, as the scenario key cluster.tls does.
+    #[arg(long, conflicts_with_all = ["cluster", "previous_binary"])]
+    pub(crate) tls: bool,
     /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]
     pub(crate) plain: bool,

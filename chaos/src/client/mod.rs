@@ -17,8 +17,11 @@
 
 mod classify;
 mod convert;
+mod failures;
 mod operators;
+mod renewing;
 mod stream;
+mod unary;
 mod webhook;
 
 use std::sync::Arc;
@@ -31,15 +34,17 @@ use tokio::sync::Semaphore;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
-use crate::host::network::Dialer;
+use crate::host::network::{Connector, Dialer, Role};
 use crate::limits;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::scenario::Clients;
 use crate::util::task_group::TaskGroup;
 
 pub use classify::outcome_of_status;
+use failures::FailedCalls;
+pub(crate) use renewing::Renewing;
 use stream::Stream;
+use unary::{Unary, call_unary};
 use webhook::Webhook;
 pub use webhook::{Gateway, GatewaySecrets};
 
@@ -118,6 +123,7 @@ pub struct Client {
     recorder: Recorder,
     attempt_deadline: Duration,
     late_responses: Arc<LateResponses>,
+    pub(crate) failed_calls: FailedCalls,
 }
 
 /// State for responses that no caller waits for any more.
@@ -139,12 +145,12 @@ impl LateResponses {
 
 struct NodeClient {
     node: u16,
-    unary: Unary,
+    unary: Renewing<Unary>,
     /// Payments have their own stream. In a batch with orders they would be shed with them, and on
     /// a shared stream they would queue behind them.
     payments: Stream,
     commands: Stream,
-    webhook: Webhook,
+    webhook: Renewing<Webhook>,
     slots: ConnectionSlots,
 }
 
@@ -161,6 +167,7 @@ macro_rules! of_operators {
             | Request::ListPayments(_)
     };
 }
+use of_operators;
 
 /// The concurrency limit of each connection. A call holds its slot until the response, even if its
 /// caller no longer waits.
@@ -195,20 +202,14 @@ impl NodeClient {
     }
 }
 
-/// Clients for unary calls, one for each connection.
-#[derive(Clone)]
-struct Unary {
-    public: IssuanceServiceClient<Channel>,
-    /// Payments do not come from the portal. They have their own connection, so that none queues
-    /// behind a rush of orders in the tool.
-    gateways: IssuanceServiceClient<Channel>,
-    operators: AdminServiceClient<Channel>,
+fn issuance_client(address: &str, door: &Dialer) -> IssuanceServiceClient<Channel> {
+    IssuanceServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 
 /// A channel that connects when it is first used, and again after a break.
 pub(crate) fn channel(address: &str, door: &Dialer) -> Channel {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).expect("the tool creates valid addresses");
-    endpoint.connect_with_connector_lazy(door.clone())
+    endpoint.connect_with_connector_lazy(Connector(door.clone()))
 }
 
 impl Client {
@@ -219,22 +220,20 @@ impl Client {
         let gateways = Arc::new(gateways.clone());
         let aftermath =
             Arc::new(LateResponses { listeners: TaskGroup::new(limits::LATE_CALLS_MAX), violations: Mutex::default() });
-        let stream =
-            |address: &NodeAddress, nth| Stream::open(address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath));
-        let public = |address: &NodeAddress| {
-            IssuanceServiceClient::new(channel(&address.client, &address.door))
-                .max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
+        let stream = |address: &NodeAddress, nth, role| {
+            let address = NodeAddress { door: address.door.in_role(role), ..address.clone() };
+            Stream::open(&address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath))
+        };
+        let webhook = |address: &NodeAddress| {
+            let gateways = Arc::clone(&gateways);
+            Renewing::new(address, move |address| Webhook::new(&address.webhook, &address.door, &gateways))
         };
         let connect = |address: &NodeAddress| NodeClient {
             node: address.node,
-            unary: Unary {
-                public: public(address),
-                gateways: public(address),
-                operators: AdminServiceClient::new(channel(&address.admin, &address.door)),
-            },
-            payments: stream(address, 0),
-            commands: stream(address, 1),
-            webhook: Webhook::new(&address.webhook, &address.door, &gateways),
+            unary: Renewing::new(address, Unary::new),
+            payments: stream(address, 0, Role::Clerk),
+            commands: stream(address, 1, Role::Portal),
+            webhook: webhook(address),
             slots: ConnectionSlots::new(clients.connection_calls_max),
         };
         Self {
@@ -242,6 +241,7 @@ impl Client {
             recorder: recorder.clone(),
             attempt_deadline,
             late_responses: aftermath,
+            failed_calls: FailedCalls::default(),
         }
     }
 
@@ -272,20 +272,25 @@ impl Client {
     /// The history can no longer be written; nothing may be sent any more.
     pub async fn send(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
         let node = self.nodes.iter().find(|node| node.node == call.node).expect("callers choose among node_ids");
-        match call.way {
+        let result = match call.way {
             Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Transport::Unary { deadline_on_wire } => {
                 // tonic's channel times out at exactly the deadline that it sends. The node's own
                 // error arrives in time only because the node responds a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(self.attempt_deadline);
-                let answer = call_unary(node.unary.clone(), call.request.clone(), wire_deadline).boxed();
+                let answer = call_unary(node.unary.get(), call.request.clone(), wire_deadline).boxed();
                 self.send_single(node, call, answer, self.attempt_deadline, beside).await
             }
             Transport::Webhook(gateway) => {
-                let answer = node.webhook.clone().post(gateway, call.purpose, call.request.clone()).boxed();
+                let answer = node.webhook.get().post(gateway, call.purpose, call.request.clone()).boxed();
                 self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
             }
+        }?;
+        self.failed_calls.note(node.node, self.recorder.now_ns(), &result);
+        if let Some(reason) = failures::denial(&result) {
+            self.late_responses.record_violation(format!("node {} denied a call that its role allows: {reason}", node.node));
         }
+        Ok(result)
     }
 
     /// `answer` sends the request when it is first polled. It is boxed because it is large, and
@@ -389,34 +394,6 @@ use call;
 
 #[doc(hidden)]
 pub use crate::aliases::client::*;
-
-async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {
-    let Unary { mut public, mut gateways, operators } = client;
-    macro_rules! public {
-        ($method:ident, $message:expr, $outcome:path) => {
-            call!(public, $method, $message, !request.is_write(), deadline, $outcome)
-        };
-    }
-    match &request {
-        Request::PlaceOrder { .. } => public!(place_order, convert::place_order(&request), convert::placed),
-        Request::RecordPayment { .. } => {
-            call!(gateways, record_payment, convert::record_payment(&request), false, deadline, convert::recorded)
-        }
-        Request::CancelOrder { .. } => public!(cancel_order, convert::cancel_order(&request), convert::cancelled),
-        Request::VoidOrder { .. } => public!(void_order, convert::void_order(&request), convert::voided),
-        Request::StampDocument { .. } => public!(stamp_document, convert::stamp_document(&request), convert::stamped),
-        Request::GetOrder { order, consistency } => {
-            public!(get_order, convert::get_order(order, *consistency), convert::order_read)
-        }
-        Request::GetPayment { payment, consistency } => {
-            public!(get_payment, convert::get_payment(payment, *consistency), convert::payment_read)
-        }
-        Request::VerifySerial { code, consistency, document } => {
-            public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
-        }
-        of_operators!() => operators::call_admin(operators, request, deadline).await,
-    }
-}
 
 /// By default reads are linearizable.
 #[must_use]

@@ -2,7 +2,8 @@
 //!
 //! One task owns the stream and everything sent on it, so each command gets exactly one outcome:
 //! its response, or unknown if the response is late or the stream breaks. A command that finds the
-//! stream down is not sent, and is not in the history.
+//! stream down is not sent, and is not in the history. When the tool's certificates are replaced,
+//! commands wait in the queue until the old stream has its responses and a new one is open.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -12,12 +13,11 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
-use tonic::transport::Channel;
 
-use super::{Call, CallResult, ExtraRecord, LateResponses, NodeAddress, channel, classify, convert, record_invoke};
+use super::{Call, CallResult, ExtraRecord, LateResponses, NodeAddress, classify, convert, issuance_client, record_invoke};
 use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
+use crate::host::network::Renewal;
 use crate::limits;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{CommandResult, SubmitBatchRequest, SubmitBatchResponse, command_result};
 
 /// Batches queued for the server.
@@ -51,11 +51,9 @@ impl Stream {
         aftermath: Arc<LateResponses>,
     ) -> Self {
         let (queue, items) = mpsc::channel(limits::STREAM_QUEUE_MAX);
-        let channel = channel(&address.client, &address.door);
-        let client = IssuanceServiceClient::new(channel).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
         let next_batch = (u64::from(address.node) * STREAMS_MAX + nth) << 40;
         let sender = Sender { recorder, attempt_deadline, late_responses: aftermath, node: address.node, next_batch };
-        tokio::spawn(run(client, items, sender));
+        tokio::spawn(run(address.clone(), items, sender));
         Self { queue }
     }
 
@@ -71,18 +69,25 @@ impl Stream {
 
 /// Keeps a stream open during the drill. Returns when the history is closed or all submitters are
 /// gone.
-async fn run(mut client: IssuanceServiceClient<Channel>, mut items: mpsc::Receiver<Submission>, mut sender: Sender) {
+async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut sender: Sender) {
+    let connect = || issuance_client(&address.client, &address.door);
+    let (mut renewal, mut client, mut is_renewed) = (Renewal::of(&address.door), connect(), false);
     loop {
+        if is_renewed || renewal.take() {
+            client = connect();
+        }
+        // The node has just responded, so a slow handshake does not mean that it is down.
+        let deadline = if std::mem::take(&mut is_renewed) { sender.attempt_deadline } else { Duration::ZERO };
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
         let opening = client.submit_stream(ReceiverStream::new(batches));
-        let opened = tokio::time::timeout(limits::CONNECT_DEADLINE, opening).await;
+        let opened = tokio::time::timeout(deadline.max(limits::CONNECT_DEADLINE), opening).await;
         if let Ok(Ok(inbound)) = opened {
-            let ended = serve(&mut items, outbound, inbound.into_inner(), &mut sender).await;
-            if ended.is_err() || items.is_closed() {
-                return;
+            match serve(&mut items, outbound, inbound.into_inner(), &mut sender, &mut renewal).await {
+                Ok(was_renewed) if !items.is_closed() => is_renewed = was_renewed,
+                _ => return,
             }
         }
-        if !reject_while_down(&mut items).await {
+        if !is_renewed && !reject_while_down(&mut items).await {
             return;
         }
     }
@@ -102,16 +107,18 @@ async fn reject_while_down(items: &mut mpsc::Receiver<Submission>) -> bool {
     }
 }
 
+/// Returns whether the tool's certificates were replaced.
 async fn serve(
     items: &mut mpsc::Receiver<Submission>,
     outbound: mpsc::Sender<SubmitBatchRequest>,
     mut inbound: Streaming<SubmitBatchResponse>,
     sender: &mut Sender,
-) -> Result<(), HistoryClosed> {
+    renewal: &mut Renewal,
+) -> Result<bool, HistoryClosed> {
     let mut sent = SentBatches::default();
     let mut batch: Vec<Submission> = Vec::new();
-    let mut send_at = None;
-    loop {
+    let (mut send_at, mut is_renewed) = (None, false);
+    while !(is_renewed && batch.is_empty() && sent.waiting.is_empty()) {
         let (next_deadline, next_forgotten) = (sent.next_deadline(), sent.next_forgotten());
         tokio::select! {
             biased;
@@ -125,7 +132,8 @@ async fn serve(
                 send_at = None;
                 if !sender.send(std::mem::take(&mut batch), &outbound, &mut sent)? { break }
             }
-            item = items.recv(), if sent.waiting.len() < limits::STREAM_BATCHES_IN_FLIGHT_MAX => match item {
+            () = renewal.wait() => is_renewed = true,
+            item = items.recv(), if !is_renewed && sent.waiting.len() < limits::STREAM_BATCHES_IN_FLIGHT_MAX => match item {
                 None => break,
                 Some(item) => {
                     batch.push(item);
@@ -141,7 +149,7 @@ async fn serve(
     for item in batch {
         drop(item.answer.send(Ok(CallResult::NotSent)));
     }
-    sent.abandon_all("the stream broke", sender)
+    sent.abandon_all("the stream broke", sender).map(|()| is_renewed)
 }
 
 async fn sleep_until_some(instant: Option<Instant>) {

@@ -18,7 +18,7 @@ use sha2::{Digest, Sha512};
 
 use super::classify::{outcome_of_info, was_never_sent};
 use crate::history::{Outcome, PaymentOutcome, Place, Purpose, Receipt, Request, WriteAnswer, Written, wire};
-use crate::host::network::Dialer;
+use crate::host::network::{Connector, Dialer};
 use crate::limits;
 use crate::model::order_text;
 use crate::proto::v1;
@@ -62,13 +62,13 @@ impl Gateway {
 pub(super) struct Webhook {
     address: String,
     secrets: Arc<GatewaySecrets>,
-    http: legacy::Client<Dialer, Full<Bytes>>,
+    http: legacy::Client<Connector, Full<Bytes>>,
 }
 
 impl Webhook {
     pub(super) fn new(address: &str, door: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
         // Each notification is one call in the history, so the HTTP client must not retry it.
-        let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(door.clone());
+        let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(Connector(door.clone()));
         let secrets = Arc::clone(secrets);
         Self { address: address.to_owned(), secrets, http }
     }

@@ -132,6 +132,7 @@ impl ClusterFile {
     /// The number of nodes differs, or the scenario needs an address, secret or fault that the file
     /// does not provide.
     pub fn serves(&self, scenario: &Scenario) -> anyhow::Result<()> {
+        ensure!(!scenario.cluster.tls, "cluster.tls is supported only on nodes that the tool starts itself");
         let (nodes, wanted) = (self.nodes.len(), scenario.cluster.nodes);
         ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
         let share = scenario.traffic.shares.through_webhook;
@@ -372,6 +373,7 @@ mod tests {
             ("power-cut", "is supported only on nodes that the tool starts itself"),
             ("clock-jump", "is supported only on nodes"),
             ("rolling-restart", "stop-follower is supported only on nodes"),
+            ("certificate-rotation", "cluster.tls is supported only on nodes"),
             ("slow-link", "slow-leader is supported only on nodes"),
             ("bridge", "the scenario is for 5 nodes, but this cluster file has 3"),
         ] {

@@ -13,8 +13,9 @@ use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
-use super::Binaries;
 use super::process_state::{Exit, ProcessState};
+use super::{Binaries, config, restore};
+use crate::history::RunFolder;
 use crate::host::disk::Disk;
 use crate::host::network::Namespace;
 use crate::host::resources::ControlGroup;
@@ -28,6 +29,8 @@ pub(super) struct Files {
     pub(super) data: PathBuf,
     /// Where it serves its metrics.
     pub(super) metrics: String,
+    /// With TLS, the `--tls-dir` of commands that call it.
+    pub(super) admin_tls_dir: Option<PathBuf>,
 }
 
 /// Resources that the tool created for this node, if the scenario needs them.
@@ -152,4 +155,24 @@ async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, u
     let exit = Exit { code: status.and_then(|status| status.code()), signal: status.as_ref().and_then(ExitStatus::signal) };
     // If the journal write fails, `heal` only tries to kill a process that is already gone.
     life.record_exit(exit, || drop(journal.done(&undo)));
+}
+
+/// Removes the data directories and backups of a run's nodes; their configuration and logs stay.
+///
+/// # Errors
+/// A directory cannot be read or removed.
+pub fn remove_data(folder: &RunFolder) -> io::Result<()> {
+    for entry in std::fs::read_dir(folder.nodes())? {
+        let directory = entry?.path();
+        for data in [config::DATA_DIRECTORY, restore::SURVIVOR, restore::TARGET].map(|name| directory.join(name)) {
+            if data.is_dir() {
+                std::fs::remove_dir_all(data)?;
+            }
+        }
+        let image = directory.join(Disk::IMAGE);
+        if image.is_file() {
+            std::fs::remove_file(image)?;
+        }
+    }
+    Ok(())
 }

@@ -1,5 +1,6 @@
 //! Membership changes, made with `stampede member …` as an operator would.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
@@ -18,6 +19,8 @@ pub struct MemberCommands {
     program: PathBuf,
     /// The admin addresses of all nodes. The command finds the leader among them.
     admins: String,
+    /// For a cluster with TLS.
+    tls_dir: Option<PathBuf>,
     cluster_name: String,
     /// The run folder. It is the commands' working directory, which identifies them as part of the
     /// run.
@@ -35,7 +38,11 @@ impl MemberCommands {
     pub(super) fn new(program: &Path, members: &[Member], cluster_name: &str, folder: &Path, journal: Journal) -> Self {
         let admins: Vec<String> = members.iter().map(|member| loopback(member.ports.admin)).collect();
         let (program, cluster_name, folder) = (program.to_owned(), cluster_name.to_owned(), folder.to_owned());
-        Self { program, admins: admins.join(","), cluster_name, folder, journal }
+        Self { program, admins: admins.join(","), tls_dir: None, cluster_name, folder, journal }
+    }
+
+    pub(super) fn with_tls_dir(self, tls_dir: Option<PathBuf>) -> Self {
+        Self { tls_dir, ..self }
     }
 
     /// Runs `member add`, and returns a join token for one node.
@@ -63,8 +70,13 @@ impl MemberCommands {
         let shown = format!("stampede member {}", arguments.join(" "));
         let mut command = Command::new(&self.program);
         command.arg("member").args(arguments).args(["--output", "json", "--admin", self.admins.as_str()]);
+        command.args(tls_arguments(self.tls_dir.as_deref()));
         run_command(command.current_dir(&self.folder), &shown, &self.journal, limits::MEMBER_COMMAND_DEADLINE).await
     }
+}
+
+pub(super) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsStr> {
+    tls_dir.into_iter().flat_map(|folder| ["--tls-dir".as_ref(), folder.as_os_str()])
 }
 
 /// Runs an operator's command, which errors call `shown`, and returns its output.
@@ -78,6 +90,10 @@ pub(super) async fn run_command(
     deadline: Duration,
 ) -> anyhow::Result<Vec<u8>> {
     let child = command
+        // The user's own addresses and credentials are those of another cluster.
+        .env("STAMPEDE_CONTEXT", "none")
+        .env_remove("STAMPEDE_TLS_DIR")
+        .env_remove("STAMPEDE_API_KEY_FILE")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

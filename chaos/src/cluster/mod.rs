@@ -8,6 +8,7 @@
 //! is killed, the [`watchdog`] kills the nodes. They also stop by themselves, because the tool
 //! holds the pipe to their standard input.
 
+mod certificates;
 pub mod collect;
 mod commands;
 mod config;
@@ -39,11 +40,13 @@ use crate::limits;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole as WireRole};
 use crate::proto::drill::drill_service_client::DrillServiceClient;
-use crate::scenario::{BackEnd, Scenario};
+use crate::scenario::{BackEnd, Scenario, merge};
 
 use crate::host::watchdog::Watchdog;
+pub(crate) use certificates::{Authority, Certificates};
 pub use file::ClusterFile;
 pub use links::Links;
+pub use local::remove_data;
 use local::{Files, LocalProcess, NodeResources};
 pub use member_commands::MemberCommands;
 use node::Control;
@@ -97,6 +100,8 @@ pub struct Cluster {
     links: Option<Links>,
     /// Only for local nodes.
     member_commands: Option<MemberCommands>,
+    /// Only for local nodes with TLS.
+    certificates: Option<Certificates>,
     serial_key: String,
     gateways: GatewaySecrets,
     /// The cluster's name.
@@ -135,6 +140,9 @@ impl Cluster {
         let serial_key = config::serial_key(seed);
         let secrets = config::SecretFiles::write(&folder.nodes(), &serial_key)?;
         let overrides = restore::node_settings(scenario, &root)?;
+        let name = "drill".to_owned();
+        let certificates = Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
+        let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
 
         let mut nodes = Vec::new();
         for member in &members {
@@ -154,21 +162,25 @@ impl Cluster {
                 true => Some(ControlGroup::make(&root, member.id, scenario.cluster.cpu, journal.clone())?),
                 false => None,
             };
-            let text = config::node_file(member, &members, &dial, &data, &secrets, &overrides)?;
-            let files = Files { config: directory.join("node.toml"), metrics: member.metrics(), directory, data };
+            let mut settings = certificates.as_ref().map(|tls| tls.node_settings(member.id)).transpose()?.unwrap_or_default();
+            merge(&mut settings, &overrides);
+            let text = config::node_file(member, &members, &dial, &data, &secrets, &settings)?;
+            let (config, admin_tls_dir) = (directory.join("node.toml"), admin_tls_dir.clone());
+            let files = Files { config, metrics: member.metrics(), admin_tls_dir, directory, data };
             std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
-            let (address, own) = (member.address(Dialer::to(namespace.as_ref())), NodeResources { disk, namespace, group });
+            let dialer = Dialer::to(namespace.as_ref()).with_identity(certificates.as_ref().map(Certificates::identity));
+            let (address, own) = (member.address(dialer), NodeResources { disk, namespace, group });
             let (binaries, has_previous_program) = (binaries.clone(), scenario.faults.upgrade().into());
             let local = LocalProcess { binaries, files, resources: own, journal: journal.clone(), has_previous_program };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
-        let name = "drill".to_owned();
-        let member_commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal);
+        let member_commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir);
         Ok(Self {
             nodes,
             network,
             links: None,
             member_commands: Some(member_commands),
+            certificates,
             serial_key,
             gateways: GatewaySecrets::default(),
             name,
@@ -244,6 +256,10 @@ impl Cluster {
     #[must_use]
     pub fn member_commands(&self) -> Option<&MemberCommands> {
         self.member_commands.as_ref()
+    }
+
+    pub(crate) fn certificates(&self) -> Option<&Certificates> {
+        self.certificates.as_ref()
     }
 
     #[must_use]
@@ -411,24 +427,4 @@ pub(crate) fn drill_client(address: &str, door: &Dialer) -> DrillClient {
 
 pub(crate) fn admin_client(address: &str, door: &Dialer) -> AdminClient {
     AdminServiceClient::new(channel(address, door)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
-}
-
-/// Removes the data directories and backups of a run's nodes; their configuration and logs stay.
-///
-/// # Errors
-/// A directory cannot be read or removed.
-pub fn remove_data(folder: &RunFolder) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder.nodes())? {
-        let directory = entry?.path();
-        for data in [config::DATA_DIRECTORY, restore::SURVIVOR, restore::TARGET].map(|name| directory.join(name)) {
-            if data.is_dir() {
-                std::fs::remove_dir_all(data)?;
-            }
-        }
-        let image = directory.join(Disk::IMAGE);
-        if image.is_file() {
-            std::fs::remove_file(image)?;
-        }
-    }
-    Ok(())
 }

@@ -20,7 +20,7 @@ use super::commands::Commands;
 use super::local::{self, LocalProcess};
 use super::process_state::{Exit, ProcessState, UnexpectedExit};
 use super::{AdminClient, DrillClient, admin_client, drill_client, fetch_status};
-use crate::client::{NodeAddress, channel};
+use crate::client::{NodeAddress, Renewing, channel};
 use crate::history::{Footprint, Recorder};
 use crate::host::disk::Disk;
 use crate::host::resources::{ControlGroup, descriptors, footprint};
@@ -60,15 +60,15 @@ pub(super) enum Control {
 
 pub struct Node {
     address: NodeAddress,
-    drill: DrillClient,
+    drill: Renewing<DrillClient>,
     control: Control,
     state: ProcessState,
 }
 
 impl Node {
     pub(super) fn new(address: NodeAddress, control: Control, recorder: Recorder) -> Self {
-        let admin = admin_client(&address.admin, &address.door);
-        let drill = drill_client(&address.admin, &address.door);
+        let admin = Renewing::new(&address, |address| admin_client(&address.admin, &address.door));
+        let drill = Renewing::new(&address, |address| drill_client(&address.admin, &address.door));
         let life = ProcessState::new(address.node, admin, recorder);
         Self { address, drill, control, state: life }
     }
@@ -132,6 +132,11 @@ impl Node {
 
     pub(super) fn state(&self) -> &ProcessState {
         &self.state
+    }
+
+    /// The id of the running process.
+    pub(crate) fn pid(&self) -> Option<u32> {
+        self.state.pid()
     }
 
     pub async fn status(&self) -> Option<GetStatusResponse> {
@@ -337,7 +342,7 @@ impl Node {
     /// # Errors
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NodeUnavailable> {
-        let mut drill = self.drill.clone();
+        let mut drill = self.drill.get();
         let armed = drill.arm_crash_point(ArmCrashPointRequest { point: point.map_or("", CrashPoint::name).to_owned() });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, armed).await {
             Ok(Ok(_)) => Ok(()),
@@ -363,7 +368,7 @@ impl Node {
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn set_clock(&self, clock: Clock) -> Result<(), NodeUnavailable> {
         let (id, Clock { ahead_ms, gain_ppm }) = (self.id(), clock);
-        let mut drill = self.drill.clone();
+        let mut drill = self.drill.get();
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {
             Ok(Ok(_)) => Ok(()),

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::{AdminClient, fetch_status};
+use crate::client::Renewing;
 use crate::history::{ProcessEvent, ProcessStep, Record, Recorder};
 use crate::limits;
 
@@ -66,7 +67,7 @@ pub(super) enum Process {
 #[derive(Clone)]
 pub(super) struct ProcessState {
     node: u16,
-    admin: AdminClient,
+    admin: Arc<Renewing<AdminClient>>,
     recorder: Recorder,
     shared: Arc<Shared>,
 }
@@ -83,7 +84,7 @@ struct Shared {
 }
 
 impl ProcessState {
-    pub(super) fn new(node: u16, admin: AdminClient, recorder: Recorder) -> Self {
+    pub(super) fn new(node: u16, admin: Renewing<AdminClient>, recorder: Recorder) -> Self {
         let shared = Shared {
             process: watch::Sender::new(Process::Down(None)),
             exit_expected: AtomicBool::new(false),
@@ -91,7 +92,7 @@ impl ProcessState {
             unexpected: Mutex::default(),
             first_response: Mutex::default(),
         };
-        Self { node, admin, recorder, shared: Arc::new(shared) }
+        Self { node, admin: Arc::new(admin), recorder, shared: Arc::new(shared) }
     }
 
     pub(super) fn node(&self) -> u16 {
@@ -99,7 +100,7 @@ impl ProcessState {
     }
 
     pub(super) fn admin(&self) -> AdminClient {
-        self.admin.clone()
+        self.admin.get()
     }
 
     pub(super) fn process(&self) -> Process {

@@ -40,6 +40,7 @@ impl Cluster {
             network: None,
             links: Some(Links::new(runner.clone(), file.cuts.clone())),
             member_commands: None,
+            certificates: None,
             serial_key: file.serial_key.clone(),
             gateways: file.gateways.clone().unwrap_or_default(),
             name: file.name.clone(),

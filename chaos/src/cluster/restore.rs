@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use serde::Deserialize;
 use toml::Table;
 
-use super::member_commands::run_command;
+use super::member_commands::{run_command, tls_arguments};
 use super::{Cluster, Node};
 use crate::history::Announcement;
 use crate::limits;
@@ -120,6 +120,7 @@ impl Node {
         let local = self.local()?;
         let mut command = local.binaries.node_command();
         command.args(arguments).args(["--output", "json"]).current_dir(&local.files.directory);
+        command.args(tls_arguments(local.files.admin_tls_dir.as_deref()));
         let shown = format!("stampede {}", arguments.join(" "));
         run_command(&mut command, &shown, &local.journal, limits::RESTORE_COMMAND_DEADLINE).await
     }

@@ -21,6 +21,7 @@ mod operators;
 mod partitions;
 pub mod plan;
 mod resource_limits;
+mod rotation;
 mod schedule;
 mod target;
 mod upgrades;
@@ -159,6 +160,7 @@ impl Injection<'_> {
             FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
             FaultEffect::ChangesPrograms => self.change_program(single_target(targets)?, problems).await,
             FaultEffect::RaisesLevel => self.finalize_upgrade(single_target(targets)?).await,
+            FaultEffect::ReplacesCertificates => self.rotate_certificates(targets, problems).await,
             FaultEffect::StopsNotices | FaultEffect::SlowsNotices => self.withhold_notifications(targets).await,
             FaultEffect::WrongsClocks => self.skew_clocks(targets).await,
             FaultEffect::LimitsCpu => self.limit_cpu(targets).await,

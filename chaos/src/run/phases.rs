@@ -106,6 +106,7 @@ pub(super) async fn run_phases(
     aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
     aftermath.problems.extend(cluster.unexpected_exits().iter().map(describe_exit));
     aftermath.problems.extend(market.client.oddities());
+    aftermath.problems.extend(scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)));
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);
     facts.write(folder).context("writing run.json")?;
@@ -217,6 +218,7 @@ impl Phases<'_> {
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
         self.enter("faults", Phase::Faults)?;
+        self.market.client.failed_calls.reset();
         let landed = |_| {
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         };

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
-use super::{Arrivals, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span};
+use super::{Arrivals, FaultEffect, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span};
 use crate::limits;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
@@ -22,6 +22,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_traffic(scenario)?;
     check_clients(scenario)?;
     check_faults(scenario)?;
+    check_tls(scenario)?;
     disaster::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
     ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
@@ -146,6 +147,15 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
         let planned = planned_count(scenario, *kind);
         ensure!(*count <= planned, "required.{} is {count}, but only {planned} are planned", kind.name());
     }
+    Ok(())
+}
+
+fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
+    let has_tls = scenario.cluster.tls;
+    let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
+    ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
+    let changes_programs = scenario.faults.kinds().any(|kind| kind.hurt() == FaultEffect::ChangesPrograms);
+    ensure!(!(has_tls && changes_programs), "cluster.tls cannot be combined with an upgrade: feature level 0 has no roles");
     Ok(())
 }
 

@@ -60,6 +60,8 @@ pub enum FaultEffect {
     ChangesPrograms,
     /// Raises the cluster's feature level. It cannot be undone.
     RaisesLevel,
+    /// Replaces the CA and all certificates. It is not undone.
+    ReplacesCertificates,
     /// Withholds payment notifications, then sends them all at once.
     StopsNotices,
     /// Delays payment notifications.
@@ -101,6 +103,7 @@ impl FaultEffect {
             | Self::StartsWrongly
             | Self::ChangesPrograms
             | Self::RaisesLevel
+            | Self::ReplacesCertificates
             | Self::LimitsMemory
             | Self::LimitsDescriptors => ExclusionGroup::Processes,
             Self::StopsNotices | Self::SlowsNotices => ExclusionGroup::Provider,

@@ -163,6 +163,8 @@ kinds! {
     RollBackNode "roll-back-node" ChangesPrograms "" 3;
     /// Raises the feature level, which ends an upgrade.
     FinalizeUpgrade "finalize-upgrade" RaisesLevel "leader" 3;
+    /// Replaces the CA and every certificate of the nodes and clients, without a restart.
+    RotateCertificates "rotate-certificates" ReplacesCertificates "" 1;
     /// The payment provider takes payments and withholds its notifications, then sends them all at
     /// once.
     ProviderDown "provider-down" StopsNotices "" 1;
@@ -218,6 +220,7 @@ impl FaultKind {
                     | FaultEffect::SlowsDisks
                     | FaultEffect::Drains
                     | FaultEffect::RaisesLevel
+                    | FaultEffect::ReplacesCertificates
                     | FaultEffect::StopsNotices
                     | FaultEffect::SlowsNotices
             )

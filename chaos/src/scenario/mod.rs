@@ -23,6 +23,7 @@ pub mod units;
 mod when;
 
 use std::collections::BTreeSet;
+use std::ops::Not;
 use std::path::Path;
 use std::time::Duration;
 
@@ -51,11 +52,15 @@ use crate::limits;
 #[doc(hidden)]
 pub use crate::aliases::scenario::*;
 
+/// The name in the tool's client certificates.
+pub(crate) const CALLER_NAME: &str = "drill";
+
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 40] = [
+pub const BUILT_IN: [(&str, &str); 41] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
+    ("certificate-rotation", include_str!("../../scenarios/certificate-rotation.toml")),
     ("clean", include_str!("../../scenarios/clean.toml")),
     ("clock-jump", include_str!("../../scenarios/clock-jump.toml")),
     ("crash-points", include_str!("../../scenarios/crash-points.toml")),
@@ -136,9 +141,19 @@ pub struct Cluster {
     /// Share of one core that each node may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Share>,
+    /// TLS is required on every port, and roles are enforced.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub tls: bool,
     /// Merged over what the drill writes into each node's configuration file.
     #[serde(default)]
     pub config: toml::Table,
+}
+
+impl Cluster {
+    /// The start of every account id. With roles, a portal orders only under its own name.
+    pub(crate) fn account_prefix(&self) -> String {
+        if self.tls { format!("{CALLER_NAME}.account-") } else { "account-".to_owned() }
+    }
 }
 
 /// The phases of a run. Traffic runs through all three.
@@ -176,6 +191,8 @@ pub struct TimeBounds {
     pub growth: Option<Share>,
     /// Maximum resident memory of a node.
     pub memory: Option<Size>,
+    /// Maximum number of calls that fail after the warm-up, even if their retries succeed.
+    pub failed_calls: Option<u64>,
 }
 
 impl TimeBounds {
@@ -198,6 +215,7 @@ impl Default for TimeBounds {
             goodput_share: None,
             growth: None,
             memory: None,
+            failed_calls: None,
         }
     }
 }
@@ -228,6 +246,17 @@ impl Scenario {
         let scenario: Self = toml::from_str(text)?;
         check::check(&scenario)?;
         Ok(scenario)
+    }
+
+    /// Sets `cluster.tls` in a scenario's text, and returns the result as [`Self::load`] does.
+    ///
+    /// # Errors
+    /// The scenario is invalid, or cannot run with TLS.
+    pub fn with_tls(text: &str) -> anyhow::Result<(Self, String)> {
+        let mut file: toml::Table = toml::from_str(text)?;
+        merge(&mut file, &toml::toml! { cluster.tls = true });
+        let text = toml::to_string(&file)?;
+        Ok((Self::parse(&text).context("--tls")?, text))
     }
 
     /// Whether the tool must carry the traffic between the nodes.

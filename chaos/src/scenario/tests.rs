@@ -313,3 +313,16 @@ fn more_required_faults_than_planned_are_rejected() {
     let error = error_of(&smoke_with("kill-leader = 1", "kill-leader = 100"));
     assert!(error.contains("required.kill-leader"), "{error}");
 }
+
+#[test]
+fn tls_changes_nothing_else_and_is_refused_where_it_cannot_work() {
+    let (mut smoke, text) = Scenario::load("smoke").unwrap();
+    smoke.cluster.tls = true;
+    assert_eq!(Scenario::with_tls(&text).unwrap().0, smoke);
+
+    let text_of = |name| Scenario::load(name).unwrap().1;
+    let upgrade = format!("{:#}", Scenario::with_tls(&text_of("rolling-upgrade")).unwrap_err());
+    assert!(upgrade.contains("cluster.tls cannot be combined with an upgrade"), "{upgrade}");
+    let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", "")).unwrap_err().to_string();
+    assert!(rotation.contains("rotate-certificates needs cluster.tls"), "{rotation}");
+}

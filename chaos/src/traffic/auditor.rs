@@ -22,6 +22,7 @@ pub struct Auditor {
     random: ChaCha8Rng,
     interval: Span,
     accounts: u32,
+    account_prefix: String,
     /// Unix time of the run's start.
     epoch_ms: u64,
 }
@@ -32,7 +33,8 @@ impl Auditor {
     pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
-        Some(Self { market: Arc::clone(market), random, interval, accounts: scenario.traffic.accounts, epoch_ms })
+        let (accounts, account_prefix) = (scenario.traffic.accounts, scenario.cluster.account_prefix());
+        Some(Self { market: Arc::clone(market), random, interval, accounts, account_prefix, epoch_ms })
     }
 
     /// Runs until `stop`, and returns between two pages.
@@ -56,7 +58,7 @@ impl Auditor {
         let period = self.draw_period();
         match self.random.random_range(0..4) {
             0 => {
-                let account = Some(format!("account-{}", self.random.random_range(0..self.accounts)).into());
+                let account = Some(format!("{}{}", self.account_prefix, self.random.random_range(0..self.accounts)).into());
                 Request::ListOrders(Box::new(OrderList { account, page_size, ..OrderList::default() }))
             }
             1 => {

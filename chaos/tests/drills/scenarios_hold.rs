@@ -5,7 +5,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use stampede_chaos::history::{FaultEvent, FaultStage, HistoryReader, NodeRole, Record, RestoreFacts, RunFolder, StatusSample};
+use stampede_chaos::history::{
+    FaultEvent, FaultStage, HistoryReader, NodeRole, Record, RestoreFacts, RunFacts, RunFolder, StatusSample,
+};
+use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
 
 use crate::support::requires::{has_disks, has_groups};
@@ -118,6 +121,42 @@ fn upgrade_with_a_leader_kill_and_a_rollback_loses_nothing() {
         finalize-upgrade = 1
     "#;
     drill("16s", faults);
+}
+
+#[test]
+fn certificate_rotation_fails_no_call_and_leaves_no_key() {
+    // One late response would fail the run.
+    let _machine = exclusive();
+    // The built-in scenario, with the light traffic and the timeouts of the other tests.
+    let mut scenario: toml::Table = toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
+    scenario.extend(toml::from_str::<toml::Table>(&BASE.replace("nodes = 3", "nodes = 3\ntls = true")).unwrap());
+    assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
+    let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--keep-data"]);
+    assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());
+
+    let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
+    assert_eq!(with_keys.status.code(), Some(1), "{with_keys:?}");
+    let config: toml::Table = toml::from_str(&std::fs::read_to_string(run.join("nodes/node-1/node.toml")).unwrap()).unwrap();
+    assert!(!Path::new(config["security"]["tls_dir"].as_str().unwrap()).exists());
+}
+
+#[test]
+fn member_is_replaced_over_tls() {
+    let _machine = shared();
+    // With roles, the log also records who asked for each membership change.
+    let faults = r#"
+        [phases]
+        warm_up = "1s"
+        faults = "6s"
+        settle = "2s"
+        [faults]
+        at = [{ kind = "lose-disk-follower", at = "100ms", lasts = "200ms" }]
+        [required]
+        lose-disk-follower = 1
+    "#;
+    let (_folder, run) = run_safely(Some(&format!("{BASE}{faults}")), &["run", "short.toml", "--seed", "1", "--tls"]);
+    let kept = std::fs::read_to_string(RunFolder::open(&run).unwrap().scenario()).unwrap();
+    assert!(Scenario::parse(&kept).unwrap().cluster.tls, "`shrink` starts from this file");
 }
 
 #[test]

@@ -10,23 +10,40 @@ use hyper_util::rt::TokioIo;
 use tokio::net::{TcpSocket, TcpStream};
 use tower_service::Service;
 
-use super::Namespace;
+use super::{Identity, Namespace, Role};
 use crate::limits;
 
 /// Connects to loopback addresses in a namespace, or in the host's network if there is none.
 #[derive(Debug, Clone, Default)]
-pub struct Dialer(Option<Namespace>);
+pub struct Dialer {
+    namespace: Option<Namespace>,
+    /// For a cluster with TLS. [`super::Connector`] uses it.
+    pub(super) identity: Option<Identity>,
+}
 
 impl Dialer {
     #[must_use]
     pub fn to(namespace: Option<&Namespace>) -> Self {
-        Self(namespace.cloned())
+        Self { namespace: namespace.cloned(), identity: None }
+    }
+
+    pub(crate) fn with_identity(self, identity: Option<Identity>) -> Self {
+        Self { identity, ..self }
+    }
+
+    /// The same dialer, with the certificate of another role if it has one.
+    pub(crate) fn in_role(&self, role: Role) -> Self {
+        self.clone().with_identity(self.identity.clone().map(|identity| Identity { role, ..identity }))
+    }
+
+    pub(crate) const fn has_tls(&self) -> bool {
+        self.identity.is_some()
     }
 
     /// # Errors
     /// The connection is refused, or is not established within [`limits::CONNECT_DEADLINE`].
     pub async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
-        let socket = match &self.0 {
+        let socket = match &self.namespace {
             Some(namespace) => namespace.within(TcpSocket::new_v4)??,
             None => TcpSocket::new_v4()?,
         };

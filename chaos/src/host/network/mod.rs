@@ -23,6 +23,7 @@ mod nftables;
 pub mod probe;
 mod proxies;
 mod switch;
+mod tls;
 mod tun;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ use crate::scenario::BackEnd;
 pub use dialer::Dialer;
 pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
 pub use namespace::Namespace;
+pub(crate) use tls::{Configs, Connector, Identity, Renewal, Role, client_config};
 
 /// Node ids of the sender and the receiver.
 pub type Direction = (u16, u16);

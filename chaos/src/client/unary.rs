@@ -1,0 +1,68 @@
+//! Unary calls, each on the connection and in the role of its kind of caller.
+
+use std::time::Duration;
+
+use tonic::transport::Channel;
+
+use super::{NodeAddress, call, channel, convert, issuance_client, of_operators, operators};
+use crate::history::{Outcome, Request};
+use crate::host::network::Role;
+use crate::proto::admin::admin_service_client::AdminServiceClient;
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
+
+/// Clients for unary calls, one for each connection.
+#[derive(Clone)]
+pub(super) struct Unary {
+    public: IssuanceServiceClient<Channel>,
+    /// Payments do not come from the portal. They have their own connection, so that none queues
+    /// behind a rush of orders in the tool.
+    gateways: IssuanceServiceClient<Channel>,
+    /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
+    payment_reads: IssuanceServiceClient<Channel>,
+    operators: AdminServiceClient<Channel>,
+}
+
+impl Unary {
+    pub(super) fn new(NodeAddress { client, admin, door, .. }: &NodeAddress) -> Self {
+        let public = issuance_client(client, &door.in_role(Role::Portal));
+        // One connection carries the payments of both gateways, which only a clerk may record.
+        let clerk = || issuance_client(client, &door.in_role(Role::Clerk));
+        let payment_reads = if door.has_tls() { clerk() } else { public.clone() };
+        Self { public, gateways: clerk(), payment_reads, operators: AdminServiceClient::new(channel(admin, door)) }
+    }
+}
+
+pub(super) async fn call_unary(client: Unary, request: Request, deadline: Option<Duration>) -> Outcome {
+    let Unary { mut public, mut gateways, mut payment_reads, operators } = client;
+    macro_rules! public {
+        ($method:ident, $message:expr, $outcome:path) => {
+            call!(public, $method, $message, !request.is_write(), deadline, $outcome)
+        };
+    }
+    match &request {
+        Request::PlaceOrder { .. } => public!(place_order, convert::place_order(&request), convert::placed),
+        Request::RecordPayment { .. } => {
+            call!(gateways, record_payment, convert::record_payment(&request), false, deadline, convert::recorded)
+        }
+        Request::CancelOrder { .. } => public!(cancel_order, convert::cancel_order(&request), convert::cancelled),
+        Request::VoidOrder { .. } => public!(void_order, convert::void_order(&request), convert::voided),
+        Request::StampDocument { .. } => public!(stamp_document, convert::stamp_document(&request), convert::stamped),
+        Request::GetOrder { order, consistency } => {
+            public!(get_order, convert::get_order(order, *consistency), convert::order_read)
+        }
+        Request::GetPayment { payment, consistency } => {
+            call!(
+                payment_reads,
+                get_payment,
+                convert::get_payment(payment, *consistency),
+                true,
+                deadline,
+                convert::payment_read
+            )
+        }
+        Request::VerifySerial { code, consistency, document } => {
+            public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
+        }
+        of_operators!() => operators::call_admin(operators, request, deadline).await,
+    }
+}

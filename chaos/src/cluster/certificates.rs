@@ -1,0 +1,194 @@
+//! Certificates of a local cluster with TLS, made with `stampede cert …` as an operator would.
+//!
+//! They are in a private temporary folder, so that no key is ever in the run's folder:
+//!
+//! ```text
+//! ca-XXXXXX/   a CA, with a folder for each certificate that it issued
+//! node-N/      the security.tls_dir of a node
+//! admin/       the --tls-dir of the operator's commands
+//! ```
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, anyhow};
+use parking_lot::Mutex;
+use tempfile::TempDir;
+use tokio::process::Command;
+use tokio::sync::watch;
+use toml::Table;
+
+use super::member_commands::run_command;
+use crate::host::network::{Configs, Identity, Role, client_config};
+use crate::host::undo::Journal;
+use crate::limits;
+use crate::scenario::{CALLER_NAME, Scenario};
+
+const AUTHORITIES: &str = "ca.crt";
+
+/// A CA, with a certificate for each node and each role.
+#[derive(Clone)]
+pub(crate) struct Authority {
+    folder: PathBuf,
+    /// Its own certificate.
+    pem: String,
+}
+
+impl Authority {
+    fn client_folder(&self, role: Role) -> PathBuf {
+        self.folder.join(format!("{}-{CALLER_NAME}", role.name()))
+    }
+
+    fn configs(&self, trusted: &[&Self]) -> anyhow::Result<Configs> {
+        let [portal, clerk, admin] = Role::ALL.map(|role| client_config(&bundle(trusted), &self.client_folder(role)));
+        Ok([portal?, clerk?, admin?])
+    }
+
+    /// An admin of this CA, which trusts the servers of the `trusted` ones. It is never renewed.
+    pub(crate) fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
+        Ok(Identity { role: Role::Admin, configs: watch::channel(self.configs(trusted)?).1 })
+    }
+}
+
+fn bundle(authorities: &[&Authority]) -> String {
+    authorities.iter().map(|authority| authority.pem.as_str()).collect()
+}
+
+/// The means to run `stampede cert`.
+struct Issuer {
+    program: PathBuf,
+    cluster_name: String,
+    nodes: u16,
+    /// The run folder, which as their working directory identifies the commands as part of the run.
+    run: PathBuf,
+    journal: Journal,
+}
+
+impl Issuer {
+    fn node_names(&self) -> impl Iterator<Item = String> {
+        (1..=self.nodes).map(node_name)
+    }
+
+    async fn create_authority(&self, within: &Path) -> anyhow::Result<Authority> {
+        let folder = tempfile::Builder::new().prefix("ca-").tempdir_in(within)?.keep();
+        self.cert(&folder, &["create-ca", &self.cluster_name]).await?;
+        self.cert(&folder, &["create-node", &self.node_names().collect::<Vec<_>>().join(",")]).await?;
+        for role in Role::ALL {
+            self.cert(&folder, &["create-client", role.name(), CALLER_NAME]).await?;
+        }
+        Ok(Authority { pem: fs::read_to_string(folder.join(AUTHORITIES))?, folder })
+    }
+
+    async fn cert(&self, folder: &Path, arguments: &[&str]) -> anyhow::Result<()> {
+        let mut command = Command::new(&self.program);
+        command.arg("cert").args(arguments).arg("--dir").arg(folder).current_dir(&self.run);
+        let shown = format!("stampede cert {}", arguments.join(" "));
+        let ran = run_command(&mut command, &shown, &self.journal, limits::CERT_COMMAND_DEADLINE).await;
+        // The command involves no node, so its failure must not blame the cluster.
+        ran.map(drop).map_err(|error| anyhow!("{error:#}"))
+    }
+}
+
+fn node_name(node: u16) -> String {
+    format!("node-{node}")
+}
+
+pub(crate) struct Certificates {
+    issuer: Issuer,
+    folder: TempDir,
+    /// The CA of the clients' certificates.
+    current: Mutex<Authority>,
+    configs: watch::Sender<Configs>,
+}
+
+impl Certificates {
+    /// Creates a CA and installs its certificates, if the scenario has TLS.
+    pub(super) async fn for_scenario(
+        scenario: &Scenario,
+        program: &Path,
+        cluster_name: &str,
+        run: &Path,
+        journal: &Journal,
+    ) -> anyhow::Result<Option<Self>> {
+        if !scenario.cluster.tls {
+            return Ok(None);
+        }
+        let (program, cluster_name, run) = (program.to_owned(), cluster_name.to_owned(), run.to_owned());
+        let issuer = Issuer { program, cluster_name, nodes: scenario.cluster.nodes, run, journal: journal.clone() };
+        Self::create(issuer).await.map(Some).context("creating the certificates")
+    }
+
+    async fn create(issuer: Issuer) -> anyhow::Result<Self> {
+        let folder = tempfile::Builder::new().prefix("stampede-drill-").permissions(Permissions::from_mode(0o700)).tempdir()?;
+        let first = issuer.create_authority(folder.path()).await?;
+        let configs = watch::Sender::new(first.configs(&[&first])?);
+        let certificates = Self { issuer, folder, current: Mutex::new(first.clone()), configs };
+        certificates.set_trust_of_nodes(&[&first])?;
+        certificates.install_on_nodes(&first)?;
+        certificates.install_on_clients(&first, &[&first])?;
+        Ok(certificates)
+    }
+
+    /// The settings that turn on TLS and roles for a node.
+    pub(super) fn node_settings(&self, node: u16) -> anyhow::Result<Table> {
+        let folder = self.folder.path().join(node_name(node));
+        let folder = folder.to_str().context("the temporary folder's name is not valid UTF-8")?;
+        // The path of a socket in the data directory could exceed the kernel's limit.
+        let socket = format!("{folder}.sock");
+        Ok(toml::toml! {
+            [security]
+            tls_dir = folder
+            insecure = false
+            [listen]
+            local_socket = socket
+        })
+    }
+
+    /// The tool as an admin, with its current certificates.
+    pub(super) fn identity(&self) -> Identity {
+        Identity { role: Role::Admin, configs: self.configs.subscribe() }
+    }
+
+    pub(super) fn admin_folder(&self) -> PathBuf {
+        self.folder.path().join(Role::Admin.name())
+    }
+
+    pub(crate) fn current(&self) -> Authority {
+        self.current.lock().clone()
+    }
+
+    /// Creates another CA with its certificates, and installs none of them.
+    pub(crate) async fn create_authority(&self) -> anyhow::Result<Authority> {
+        self.issuer.create_authority(self.folder.path()).await
+    }
+
+    pub(crate) fn set_trust_of_nodes(&self, trusted: &[&Authority]) -> anyhow::Result<()> {
+        self.issuer.node_names().try_for_each(|name| replace(&self.folder.path().join(name), AUTHORITIES, &bundle(trusted)))
+    }
+
+    pub(crate) fn install_on_nodes(&self, authority: &Authority) -> anyhow::Result<()> {
+        self.issuer.node_names().try_for_each(|name| copy_pair(&authority.folder.join(&name), &self.folder.path().join(name)))
+    }
+
+    /// Makes the tool's clients reconnect with the certificates of `authority`.
+    pub(crate) fn install_on_clients(&self, authority: &Authority, trusted: &[&Authority]) -> anyhow::Result<()> {
+        replace(&self.admin_folder(), AUTHORITIES, &bundle(trusted))?;
+        copy_pair(&authority.client_folder(Role::Admin), &self.admin_folder())?;
+        self.configs.send_replace(authority.configs(trusted)?);
+        self.current.lock().clone_from(authority);
+        Ok(())
+    }
+}
+
+fn copy_pair(from: &Path, to: &Path) -> anyhow::Result<()> {
+    ["tls.key", "tls.crt"].into_iter().try_for_each(|name| replace(to, name, &fs::read_to_string(from.join(name))?))
+}
+
+/// Replaces a file by renaming a complete one, which only its owner can read.
+fn replace(folder: &Path, name: &str, text: &str) -> anyhow::Result<()> {
+    fs::create_dir_all(folder)?;
+    let file = tempfile::NamedTempFile::new_in(folder)?;
+    fs::write(file.path(), text)?;
+    file.persist(folder.join(name)).map(drop).with_context(|| format!("replacing {name} in {}", folder.display()))
+}

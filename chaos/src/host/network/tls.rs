@@ -1,0 +1,152 @@
+//! TLS for the tool's connections: a client certificate for each role, and the connector that
+//! presents it.
+//!
+//! The certificates can be replaced during a run. A connection keeps those that it was opened with,
+//! so its owner opens a new one ([`Renewal`]).
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use futures_util::future::BoxFuture;
+use hyper::Uri;
+use hyper_util::client::legacy::connect::{Connected, Connection};
+use hyper_util::rt::TokioIo;
+use rustls::client::Resumption;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{AlertDescription, ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio_rustls::TlsConnector;
+use tower_service::Service;
+
+use super::Dialer;
+
+/// The roles in which the tool calls.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Portal,
+    Clerk,
+    Admin,
+}
+
+impl Role {
+    pub(crate) const ALL: [Self; 3] = [Self::Portal, Self::Clerk, Self::Admin];
+
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Portal => "portal",
+            Self::Clerk => "clerk",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// The TLS configuration of each role, in the order of [`Role::ALL`].
+pub(crate) type Configs = [Arc<ClientConfig>; Role::ALL.len()];
+
+/// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`.
+pub(crate) fn client_config(authorities: &str, folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
+    let mut roots = RootCertStore::empty();
+    for authority in CertificateDer::pem_slice_iter(authorities.as_bytes()) {
+        roots.add(authority?)?;
+    }
+    let chain = CertificateDer::pem_file_iter(folder.join("tls.crt"))?.collect::<Result<_, _>>()?;
+    let mut config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots)
+        .with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(folder.join("tls.key"))?)?;
+    // Each port speaks only one of the two.
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    // A resumed session would skip the certificates that a drill is meant to test.
+    config.resumption = Resumption::disabled();
+    Ok(Arc::new(config))
+}
+
+/// A role, and the tool's current certificates.
+#[derive(Debug, Clone)]
+pub(crate) struct Identity {
+    pub(crate) role: Role,
+    pub(crate) configs: watch::Receiver<Configs>,
+}
+
+/// Signal that the tool's certificates were replaced. Without TLS, it never comes.
+pub(crate) struct Renewal(Option<watch::Receiver<Configs>>);
+
+impl Renewal {
+    pub(crate) fn of(dialer: &Dialer) -> Self {
+        let mut renewal = Self(dialer.identity.as_ref().map(|identity| identity.configs.clone()));
+        renewal.take();
+        renewal
+    }
+
+    /// Consumes the signal, and returns whether it had come.
+    pub(crate) fn take(&mut self) -> bool {
+        self.0.as_mut().is_some_and(|configs| configs.borrow_and_update().has_changed())
+    }
+
+    /// Waits for the signal, and consumes it.
+    pub(crate) async fn wait(&mut self) {
+        if let Some(configs) = &mut self.0
+            && configs.changed().await.is_ok()
+        {
+            return;
+        }
+        std::future::pending().await
+    }
+}
+
+/// A connection with or without TLS.
+pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+
+impl Connection for Box<dyn Socket> {
+    fn connected(&self) -> Connected {
+        Connected::new()
+    }
+}
+
+/// Opens the connections of a gRPC or HTTP client, with TLS if the dialer has an identity.
+#[derive(Clone)]
+pub(crate) struct Connector(pub(crate) Dialer);
+
+impl Connector {
+    async fn secure(&self, tcp: TcpStream) -> io::Result<Box<dyn Socket>> {
+        let Some(Identity { role, configs }) = &self.0.identity else { return Ok(Box::new(tcp)) };
+        let config = Arc::clone(&configs.borrow()[*role as usize]);
+        Ok(Box::new(TlsConnector::from(config).connect(IpAddr::from(Ipv4Addr::LOCALHOST).into(), tcp).await?))
+    }
+
+    /// Connects, and verifies the server's certificate.
+    pub(crate) async fn open(&self, address: &str) -> io::Result<Box<dyn Socket>> {
+        self.secure(self.0.connect(address.parse::<SocketAddr>().map_err(io::Error::other)?).await?).await
+    }
+
+    /// Whether the server says that it does not trust the CA of the client's certificate. With TLS
+    /// 1.3, it does so only after the handshake.
+    pub(crate) async fn is_distrusted_by(&self, address: &str) -> bool {
+        let Err(error) = async { self.open(address).await?.read_u8().await }.await else { return false };
+        let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+        matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::UnknownCA)))
+    }
+}
+
+impl Service<Uri> for Connector {
+    type Response = TokioIo<Box<dyn Socket>>;
+    type Error = io::Error;
+    type Future = BoxFuture<'static, io::Result<Self::Response>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, uri: Uri) -> Self::Future {
+        let (tcp, connector) = (self.0.call(uri), self.clone());
+        Box::pin(async move { connector.secure(tcp.await?.into_inner()).await.map(TokioIo::new) })
+    }
+}
