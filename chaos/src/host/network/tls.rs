@@ -56,7 +56,9 @@ pub(crate) fn client_config(authorities: &str, folder: &Path) -> anyhow::Result<
         roots.add(authority?)?;
     }
     let chain = CertificateDer::pem_file_iter(folder.join("tls.crt"))?.collect::<Result<_, _>>()?;
-    let mut config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a drill does not need")]
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(folder.join("tls.key"))?)?;
