@@ -46,7 +46,8 @@ impl Trust {
         if !self.tls.is_current(&self.verified_with) {
             self.verified_with = self.tls.current();
             if !self.verified_with.trusts(&self.chain) {
-                self.until = self.until.min(now + TLS_DISTRUST_GRACE.as_secs());
+                // An idle connection gets here long after the reload, and must not get more time.
+                self.until = self.until.min(self.verified_with.loaded_at + TLS_DISTRUST_GRACE.as_secs());
             }
         }
         if now > self.until {

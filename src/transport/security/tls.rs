@@ -152,6 +152,8 @@ pub struct NodeCertificates {
     pub cluster: String,
     pub validity: Validity,
     pub ca_validity: Validity,
+    /// Unix seconds.
+    pub(super) loaded_at: u64,
     peer: Arc<ServerConfig>,
     grpc: Arc<ServerConfig>,
     https: HttpsCertificate,
@@ -188,6 +190,7 @@ impl NodeCertificates {
             cluster,
             validity: first_to_expire(&pair.0.cert),
             ca_validity: first_to_expire(authorities),
+            loaded_at: now.as_secs(),
             peer: pair.server(clients.clone(), HTTP2),
             grpc: pair.server(optional, HTTP2),
             https: pair.into(),
