@@ -163,6 +163,9 @@ pub const CERT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
 /// Time for a node to take one step of a certificate rotation. It reloads within about a second,
 /// but an overlapping fault may pause it.
 pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
+/// A node serves a connection of a removed CA for at most this long: two seconds of grace, counted
+/// in whole seconds, and some slack.
+pub const DISTRUSTED_WITHIN: Duration = Duration::from_millis(3_500);
 /// Pause before each probe of a rotation, which costs the node a handshake.
 pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for a drained leader to transfer leadership: enough for many attempts.

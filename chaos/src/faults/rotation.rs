@@ -66,9 +66,15 @@ impl Injection<'_> {
 
         certificates.set_trust_of_nodes(&[new])?;
         certificates.install_on_clients(new, &[new])?;
-        for (node, straggler) in nodes.iter().zip(&stragglers) {
+        for node in nodes {
             wait_until(node, "refuse a client of the old CA", || is_refused_on_every_port(node, &old_admin)).await?;
-            wait_until(node, "close a connection of the old CA", || async { !is_served(straggler.clone()).await }).await?;
+        }
+        // The connections stay idle meanwhile, and not even their first call may be served.
+        sleep(limits::DISTRUSTED_WITHIN).await;
+        for (node, straggler) in nodes.iter().zip(stragglers) {
+            if timeout(limits::ROTATION_STEP_DEADLINE, is_served(straggler)).await != Ok(false) {
+                return Err(StepMissed(format!("node {} did not close a connection of the old CA", node.id())).into());
+            }
         }
 
         match nodes.iter().zip(processes).find(|(node, before)| node.pid() != *before) {

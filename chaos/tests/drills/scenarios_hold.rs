@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use stampede_chaos::history::{
-    FaultEvent, FaultStage, HistoryReader, NodeRole, Record, RestoreFacts, RunFacts, RunFolder, StatusSample,
+    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Purpose, Record, Request, RestoreFacts, RunFacts, RunFolder,
+    StatusSample,
 };
 use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
@@ -133,6 +134,11 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
     let (_folder, run) = run_safely(Some(&scenario.to_string()), &["run", "short.toml", "--seed", "1", "--keep-data"]);
     assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());
+    let is_effect = |record: &Record| matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective);
+    let is_arrival = |record| {
+        matches!(record, Record::Invoke(Invoke { purpose: Purpose::Traffic, request: Request::PlaceOrder { .. }, .. }))
+    };
+    assert!(history(&run).skip_while(|record| !is_effect(record)).any(is_arrival), "the load ended before the rotation");
 
     let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
     assert_eq!(with_keys.status.code(), Some(1), "{with_keys:?}");
