@@ -104,6 +104,9 @@ pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 64;
 /// Commands queued for the stream to one node. A full queue rejects, and the buyer tries another
 /// node.
 pub const STREAM_QUEUE_MAX: usize = 512;
+/// An idle webhook connection is not reused after this long. A node closes it after five seconds,
+/// and a notification that picks it at that moment fails.
+pub const WEBHOOK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay before a broken stream is reopened.
 pub const STREAM_REOPEN_PAUSE: Duration = Duration::from_millis(50);
 /// Timeout for connecting to a node on the same machine.

@@ -68,7 +68,10 @@ pub(super) struct Webhook {
 impl Webhook {
     pub(super) fn new(address: &str, door: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
         // Each notification is one call in the history, so the HTTP client must not retry it.
-        let http = legacy::Client::builder(TokioExecutor::new()).retry_canceled_requests(false).build(Connector(door.clone()));
+        let http = legacy::Client::builder(TokioExecutor::new())
+            .retry_canceled_requests(false)
+            .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
+            .build(Connector(door.clone()));
         let secrets = Arc::clone(secrets);
         Self { address: address.to_owned(), secrets, http }
     }
