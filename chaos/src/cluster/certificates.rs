@@ -3,7 +3,7 @@
 //! They are in a private temporary folder, so that no key is ever in the run's folder:
 //!
 //! ```text
-//! ca-XXXXXX/   a CA, with a folder for each certificate that it issued
+//! ca-RANDOM/   a CA, with a folder for each certificate that it issued
 //! node-N/      the security.tls_dir of a node
 //! admin/       the --tls-dir of the operator's commands
 //! ```
