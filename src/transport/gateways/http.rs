@@ -284,6 +284,7 @@ mod tests {
     use tokio::net::TcpStream;
 
     use super::*;
+    use crate::consensus::Consistency;
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
     use crate::proto::v1;
     use crate::transport::gateways::{Secret, Secrets};

@@ -206,7 +206,7 @@ fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> 
     match &order.paid_by {
         Some(paid) if (paid.gateway.as_str(), paid.payment_id.as_str()) == name => None,
         Some(paid) => Some(format!("the order was already paid by {}/{}", paid.gateway, paid.payment_id)),
-        None if order.state() == crate::proto::v1::OrderState::Cancelled => Some("the order is cancelled".to_owned()),
+        None if order.state() == OrderState::Cancelled => Some("the order is cancelled".to_owned()),
         None => (order.amount_idr != amount_idr).then(|| format!("the order costs {}", rupiah(order.amount_idr))),
     }
 }
