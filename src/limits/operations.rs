@@ -153,9 +153,13 @@ pub const SERIAL_KEYS_MAX: usize = 64;
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
 pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
-/// Size of a payout file, which is checked as a whole before any row is settled.
-pub const PAYOUT_FILE_BYTES_MAX: u64 = 256 << 20;
-/// Rows of a payout file that are settled at once.
-pub const PAYOUTS_IN_FLIGHT: usize = 16;
-/// Rows of titles above the header of a table.
-pub const TITLE_ROWS_MAX: usize = 50;
+/// Rows of a payout file, which is checked as a whole before any row is settled.
+pub const PAYOUTS_MAX: usize = 1_000_000;
+/// Bytes in a row of a table, and in all rows up to its header.
+pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
+/// Temporary files of a reconciliation. One is in memory at a time.
+pub const RECONCILE_PARTITIONS: usize = 128;
+/// How much earlier than its time in a statement a payment may have been recorded.
+pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;
+/// Rows of a payout file or a statement that are sent at once.
+pub const ROWS_IN_FLIGHT: usize = 16;

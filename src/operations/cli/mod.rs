@@ -31,6 +31,7 @@ use diagnostics::top;
 use ledger::events;
 use ledger::order;
 use ledger::payment;
+use ledger::reconcile;
 use ledger::refund;
 use ledger::report;
 use ledger::serial_key;
@@ -203,6 +204,10 @@ enum Command {
     /// List the refunds due, and record that they were paid out
     #[command(subcommand)]
     Refund(refund::RefundCommand),
+    /// Compare a gateway's statement with the ledger, and record the payments that it lacks
+    ///
+    /// Lists what differs, and exits with 12 if anything does. It changes nothing without --apply.
+    Reconcile(reconcile::ReconcileArgs),
     /// Sum the payments by day and gateway: received, kept, due back and refunded
     Report(report::ReportArgs),
     /// Follow the ledger's events, one JSON object per line, until Ctrl-C
@@ -296,6 +301,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Series(command) => block_on(series::run(&global, command)),
         Command::SerialKey(command) => block_on(serial_key::run(&global, command)),
         Command::Refund(command) => block_on(refund::run(&global, command)),
+        Command::Reconcile(args) => block_on(reconcile::run(&global, &args)),
         Command::Report(args) => block_on(report::run(&global, args)),
         Command::Events(args) => block_on(events::run(&global, args)),
         Command::Audit(command) => block_on(audit::run(&global, command)),

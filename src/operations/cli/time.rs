@@ -22,7 +22,7 @@ pub(super) enum Zone {
 }
 
 impl Zone {
-    fn parse(text: &str) -> Result<Self, String> {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
         let text = input::unquote(text);
         let mut names = INDONESIAN_ZONES.into_iter().chain([("Z", Tz::UTC)]).chain(TZ_VARIANTS.map(|zone| (zone.name(), zone)));
         let named = names.find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, zone)| Self::Named(zone));
@@ -31,7 +31,7 @@ impl Zone {
         named.or(offset).ok_or_else(|| "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned())
     }
 
-    fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
+    pub(super) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
         let exact = match self {
             Self::Named(zone) => zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
             Self::Offset(offset) => offset.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),

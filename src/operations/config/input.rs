@@ -11,12 +11,7 @@ const ZERO_WIDTH_SPACE: char = '\u{200b}';
 /// Reads a text file without its byte order mark. Besides UTF-8 it accepts UTF-16 with a mark,
 /// which is what `>` writes in Windows PowerShell.
 pub(crate) fn read_file(path: &Path) -> io::Result<String> {
-    decode(std::fs::read(path)?)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text: save it as UTF-8"))
-}
-
-/// Decodes the contents of a file as [`read_file`] does.
-pub(crate) fn decode(bytes: Vec<u8>) -> Option<String> {
+    let bytes = std::fs::read(path)?;
     let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks();
         let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
@@ -28,7 +23,9 @@ pub(crate) fn decode(bytes: Vec<u8>) -> Option<String> {
         _ => String::from_utf8(bytes).ok(),
     };
     // UTF-16 without a mark is valid UTF-8, with a zero after each letter.
-    Some(text.filter(|text| !text.contains('\0'))?.trim_start_matches(BYTE_ORDER_MARK).to_owned())
+    let text = text.filter(|text| !text.contains('\0'));
+    let text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text: save it as UTF-8"))?;
+    Ok(text.trim_start_matches(BYTE_ORDER_MARK).to_owned())
 }
 
 /// Removes white space and invisible characters from both ends.

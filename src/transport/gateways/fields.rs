@@ -86,7 +86,7 @@ fn short_digest(kind: &str, digest: &[u8]) -> PaymentId {
 /// Parses one of our own order ids: a UUID, optionally followed by a dash and one or two digits,
 /// which a portal appends for a second charge on the same order. More digits are not allowed,
 /// because a signature over concatenated fields could have taken them from the next field.
-pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
+pub(crate) fn parse_own_order(id: &str) -> Option<OrderId> {
     const SUFFIX_DIGITS_MAX: usize = 2;
     let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
     let is_charge =
@@ -100,7 +100,7 @@ pub(super) fn parse_own_order(id: &str) -> Option<OrderId> {
 /// Returns the order id with which a merchant id begins, if something else was appended to it. Only
 /// the ledger knows whether that order is ours. The payment keeps the name of a foreign one,
 /// because the rest may be personal data, and because earlier releases recorded it under that name.
-pub(super) fn parse_extended_order(id: &str) -> Option<OrderId> {
+pub(crate) fn parse_extended_order(id: &str) -> Option<OrderId> {
     OrderId::parse(id.get(..UUID_CHARS)?).ok().filter(|_| parse_own_order(id).is_none())
 }
 

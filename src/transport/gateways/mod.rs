@@ -30,6 +30,7 @@ use crate::domain::{Command, OrderId, PaymentName};
 use crate::transport::errors::Failure;
 
 pub use fields::ForeignIds;
+pub(crate) use fields::{parse_extended_order, parse_own_order};
 pub use midtrans_status::StatusClient;
 
 #[doc(hidden)]

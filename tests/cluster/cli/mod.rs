@@ -5,3 +5,4 @@ mod clerk;
 mod commands;
 mod diagnostics;
 mod finance;
+mod reconcile;

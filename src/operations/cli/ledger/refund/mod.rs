@@ -15,7 +15,7 @@ use super::list::each_payment;
 use super::order::describe_receipt;
 use super::payment::{PaymentArgs, reason};
 use crate::domain::Gateway;
-use crate::limits::PAYOUTS_IN_FLIGHT;
+use crate::limits::ROWS_IN_FLIGHT;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
@@ -163,7 +163,7 @@ async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
 async fn settle_file(global: &Global, file: &Path) -> Result<(), Failure> {
     let payouts = payouts::read(file)?;
     let attempt = async |payout: &Payout| OptionFuture::from(payout.is_paid.then(|| send(global, &payout.request))).await;
-    let mut results = stream::iter(&payouts).map(attempt).buffered(PAYOUTS_IN_FLIGHT).zip(stream::iter(&payouts));
+    let mut results = stream::iter(&payouts).map(attempt).buffered(ROWS_IN_FLIGHT).zip(stream::iter(&payouts));
     let (mut records, mut settled, mut sum, mut refused, mut stopped) = (Vec::new(), 0, 0_i64, 0, None);
     while let Some((result, payout)) = results.next().await {
         let (outcome, message) = match result {

@@ -1,24 +1,19 @@
-//! Payout file of a bank or a gateway: CSV as spreadsheets save it, with columns found by name.
-//!
-//! Its other columns hold names and account numbers, so no error quotes it.
+//! Payout file of a bank or a gateway.
 
 use std::collections::HashMap;
 use std::path::Path;
 
-use csv::{ByteRecord, Reader, ReaderBuilder};
-
-use crate::domain::{Gateway, PaymentId, Rupiah, SettlementReference};
-use crate::limits::{PAYOUT_FILE_BYTES_MAX, TITLE_ROWS_MAX};
-use crate::operations::config::input;
+use crate::domain::{Gateway, PaymentId, SettlementReference};
+use crate::limits::PAYOUTS_MAX;
+use crate::operations::cli::ledger::table::{Column, Table};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::SettleRefundRequest;
 
-/// The names of each column, in lower case and with letters only.
-const PAYMENT: &[&str] = &["payment", "paymentid", "pembayaran", "idpembayaran"];
-const GATEWAY: &[&str] = &["gateway"];
-const AMOUNT: &[&str] = &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"];
-const REFERENCE: &[&str] = &["reference", "referenceno", "referencenumber", "referensi", "noreferensi", "noref"];
-const STATUS: &[&str] = &["status", "transferstatus", "payoutstatus", "statustransfer", "statustransaksi", "transactionstatus"];
+const PAYMENT: Column = &["payment", "paymentid", "pembayaran", "idpembayaran"];
+const GATEWAY: Column = &["gateway"];
+const AMOUNT: Column = &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"];
+const REFERENCE: Column = &["reference", "referenceno", "referencenumber", "referensi", "noreferensi", "noref"];
+const STATUS: Column = &["status", "transferstatus", "payoutstatus", "statustransfer", "statustransaksi", "transactionstatus"];
 const PAID: [&str; 7] = ["completed", "success", "successful", "succeeded", "paid", "berhasil", "sukses"];
 const NOT_PAID: [&str; 12] = [
     "failed",
@@ -34,7 +29,6 @@ const NOT_PAID: [&str; 12] = [
     "dibatalkan",
     "diproses",
 ];
-const TOTALS: [&str; 4] = ["total", "grandtotal", "subtotal", "jumlah"];
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Payout {
@@ -46,139 +40,46 @@ pub(super) struct Payout {
 
 pub(super) fn read(file: &Path) -> Result<Vec<Payout>, Failure> {
     let refused =
-        |why: String| Failure::new(Code::Usage, format!("{}: {why}", file.display()), "nothing was settled; correct the file");
-    if file.metadata().is_ok_and(|stat| stat.len() > PAYOUT_FILE_BYTES_MAX) {
-        return Err(refused(format!("it has more than {PAYOUT_FILE_BYTES_MAX} bytes: split it")));
-    }
-    let unreadable =
-        |error| Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file");
-    let bytes = std::fs::read(file).map_err(unreadable)?;
-    if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
-        return Err(refused("it is a workbook: save it as CSV".to_owned()));
-    }
-    // Excel saves CSV in the system's code page, but the columns that count are ASCII.
-    parse(&input::decode(bytes.clone()).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned())).map_err(refused)
+        |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), "nothing was settled; correct the file");
+    Table::open(file, &[PAYMENT, AMOUNT, REFERENCE]).and_then(payouts).map_err(refused)
 }
 
-fn word(cell: &[u8]) -> String {
-    cell.iter().filter(|byte| byte.is_ascii_alphabetic()).map(|byte| char::from(byte.to_ascii_lowercase())).collect()
-}
-
-struct Columns {
-    payment: usize,
-    gateway: Option<usize>,
-    amount: usize,
-    reference: usize,
-    status: Option<usize>,
-    count: usize,
-}
-
-impl Columns {
-    /// Returns `None` if the row is not the header.
-    fn of(row: &ByteRecord) -> Option<Result<Self, String>> {
-        let places = |names: &[&str]| (0..row.len()).filter(|at| names.contains(&word(&row[*at]).as_str())).collect::<Vec<_>>();
-        let found = [PAYMENT, AMOUNT, REFERENCE, GATEWAY, STATUS].map(places);
-        let [payment, amount, reference, gateway, status] = found.each_ref().map(|places| places.first().copied());
-        let columns = Self { payment: payment?, amount: amount?, reference: reference?, gateway, status, count: row.len() };
-        Some(match found.iter().find(|places| places.len() > 1) {
-            Some(twice) => Err(format!("columns {} and {} mean the same: remove one", twice[0] + 1, twice[1] + 1)),
-            None => Ok(columns),
-        })
-    }
-
-    /// Returns `None` for an empty row and for a total.
-    fn payout(&self, row: u64, cells: &ByteRecord) -> Result<Option<Payout>, String> {
-        let text = |at: usize| {
-            input::trim(str::from_utf8(cells.get(at).unwrap_or_default()).unwrap_or_default()).trim_start_matches('\'')
-        };
-        let is_total = |cell: &[u8]| TOTALS.contains(&word(cell).as_str());
-        let has_no_payment =
-            text(self.payment).is_empty() || TOTALS.contains(&text(self.payment).to_ascii_lowercase().as_str());
-        if has_no_payment && (text(self.amount).is_empty() || text(self.reference).is_empty() || cells.iter().any(is_total)) {
-            return Ok(None);
-        }
-        if cells.iter().skip(self.count).any(|cell| !cell.is_empty()) {
-            return Err(format!(
-                "row {row} has more cells than the header: put quotes around values that contain the separator"
-            ));
-        }
-        let bad = |at: usize, what: &str, why: &dyn std::fmt::Display| format!("row {row}, column {} ({what}) {why}", at + 1);
-        let (gateway, payment_id) = text(self.payment)
-            .split_once('/')
-            .or(self.gateway.map(|at| (text(at), text(self.payment))))
-            .ok_or_else(|| bad(self.payment, "payment", &"must be GATEWAY/PAYMENT_ID, as in `stampede refund list`"))?;
-        let gateway = gateway.to_ascii_lowercase();
-        Gateway::new(&gateway).map_err(|limit| bad(self.gateway.unwrap_or(self.payment), "gateway", &limit))?;
-        PaymentId::new(payment_id).map_err(|limit| bad(self.payment, "payment", &limit))?;
-        let is_paid = match self.status.map(|at| (at, word(text(at).as_bytes()))) {
-            Some((_, status)) if NOT_PAID.contains(&status.as_str()) => false,
-            Some((at, status)) if !PAID.contains(&status.as_str()) => {
-                return Err(bad(at, "status", &"is unknown: write success or failed"));
-            }
-            _ => true,
-        };
-        let amount_idr = whole_rupiah(text(self.amount)).filter(|idr| Rupiah::payment(*idr).is_ok());
-        let amount_idr =
-            amount_idr.ok_or_else(|| bad(self.amount, "amount", &"must be whole rupiah, such as 20000 or Rp20.000,00"))?;
-        let reference = text(self.reference);
-        if is_paid {
-            if reference.contains("E+") {
-                return Err(bad(self.reference, "reference", &"was rounded by a spreadsheet: format the column as text"));
-            }
-            SettlementReference::new(reference).map_err(|limit| bad(self.reference, "reference", &limit))?;
-        }
-        let reference = if is_paid { reference.to_owned() } else { String::new() };
-        Ok(Some(Payout {
-            row,
-            request: SettleRefundRequest { gateway, payment_id: payment_id.to_owned(), amount_idr, reference },
-            is_paid,
-        }))
-    }
-}
-
-/// Parses `20000`, `Rp 20.000,00`, `IDR 20,000.00` or `Rp20.000,-`. Rupiah have no cents, so three
-/// digits after a separator are thousands.
-fn whole_rupiah(text: &str) -> Option<i64> {
-    let text: String = text.to_ascii_lowercase().split_whitespace().collect();
-    let text = ["rp.", "rp", "idr"].iter().find_map(|unit| text.strip_prefix(unit)).unwrap_or(&text);
-    let whole = [",-", ",00", ".00", ",0", ".0"].iter().find_map(|cents| text.strip_suffix(cents)).unwrap_or(text);
-    let groups: Vec<_> = whole.split(if whole.contains('.') { '.' } else { ',' }).collect();
-    let is_grouped =
-        groups.len() == 1 || (1..=3).contains(&groups[0].len()) && groups[1..].iter().all(|group| group.len() == 3);
-    let digits = groups.concat();
-    digits.parse().ok().filter(|_| is_grouped && digits.bytes().all(|byte| byte.is_ascii_digit()))
-}
-
-/// Returns the reader after the header.
-fn find_header(text: &str) -> Result<(Reader<&[u8]>, Columns), String> {
-    for separator in *b",;\t" {
-        let mut reader =
-            ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
-        let header = reader.byte_records().flatten().take(TITLE_ROWS_MAX + 1).find_map(|row| Columns::of(&row));
-        if let Some(columns) = header {
-            return Ok((reader, columns?));
-        }
-    }
-    Err("no row names the columns payment, amount and reference".to_owned())
-}
-
-fn parse(text: &str) -> Result<Vec<Payout>, String> {
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let (mut reader, columns) = find_header(&text)?;
+fn payouts(mut table: Table) -> Result<Vec<Payout>, String> {
     let (mut payouts, mut paid_in) = (Vec::new(), HashMap::new());
-    for cells in reader.byte_records() {
-        let cells = cells.map_err(|error| error.to_string())?;
-        // The position is that of any empty lines before the row.
-        let start = cells.position().map_or((0, 0), |at| (at.line(), usize::try_from(at.byte()).unwrap_or_default()));
-        let row = start.0 + text.bytes().skip(start.1).take_while(|byte| *byte == b'\n').count() as u64;
-        let Some(payout) = columns.payout(row, &cells)? else { continue };
+    while table.next(PAYMENT)? {
+        let (payout, row) = (payout(&table)?, table.row);
         let name = (payout.request.gateway.clone(), payout.request.payment_id.clone());
         if let Some(first) = payout.is_paid.then(|| paid_in.insert(name, row)).flatten() {
             return Err(format!("rows {first} and {row} refund the same payment: find out whether it was paid out twice"));
         }
+        if payouts.len() == PAYOUTS_MAX {
+            return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it"));
+        }
         payouts.push(payout);
     }
     if payouts.is_empty() { Err("it has no payout below its header".to_owned()) } else { Ok(payouts) }
+}
+
+fn payout(table: &Table) -> Result<Payout, String> {
+    let (gateway, payment_id) = table.text(PAYMENT)?.split_once('/').unwrap_or((table.text(GATEWAY)?, table.text(PAYMENT)?));
+    let (gateway, payment_id) = (gateway.to_ascii_lowercase(), payment_id.to_owned());
+    if Gateway::new(&gateway).is_err() || PaymentId::new(&payment_id).is_err() {
+        return Err(table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`"));
+    }
+    let status = table.word(STATUS)?;
+    let is_paid = !NOT_PAID.contains(&status.as_str());
+    if is_paid && table.has(STATUS) && !PAID.contains(&status.as_str()) {
+        return Err(table.bad(STATUS, "is unknown: write success or failed"));
+    }
+    let (amount_idr, reference) = (table.rupiah(AMOUNT)?, if is_paid { table.text(REFERENCE)? } else { "" });
+    if reference.contains("E+") {
+        return Err(table.bad(REFERENCE, "was rounded by a spreadsheet: format the column as text"));
+    }
+    if is_paid {
+        SettlementReference::new(reference).map_err(|limit| table.bad(REFERENCE, limit))?;
+    }
+    let request = SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.to_owned() };
+    Ok(Payout { row: table.row, request, is_paid })
 }
 
 #[cfg(test)]
@@ -189,6 +90,10 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, bytes).unwrap();
         read(file.path()).map_err(|failure| failure.message)
+    }
+
+    fn parse(text: &str) -> Result<Vec<Payout>, String> {
+        read_bytes(text.as_bytes())
     }
 
     #[test]
@@ -208,18 +113,6 @@ mod tests {
     }
 
     #[test]
-    fn amounts_are_whole_rupiah() {
-        for text in ["20000", "20000.00", "20000,0", "20.000", "20,000", "Rp20.000,-", "rp. 20.000,00", "20\u{a0}000"] {
-            assert_eq!(whole_rupiah(text), Some(20_000), "{text}");
-        }
-        for text in
-            ["", "-20000", "+20000", "20000.50", "2.00.000", "20000.000", "20.000,000", "2E+04", "$20000", ".000", "20rb"]
-        {
-            assert_eq!(whole_rupiah(text), None, "{text}");
-        }
-    }
-
-    #[test]
     fn ambiguity_is_named_by_row_and_column() {
         for (rows, cause) in [
             ("a/1,20,000,r,success", "row 2 has more cells"),
@@ -230,13 +123,15 @@ mod tests {
             ("a/1,20000,,success", "row 2, column 3 (reference)"),
             ("a/1,20000,r,", "row 2, column 4 (status)"),
             ("a/1,20000,r,success\na/1,20000,s,success", "rows 2 and 3 refund the same payment"),
+            ("a/1,20000,r,\"success\na/2,20000,s,success", "row 2 has a quote that is not closed"),
+            (&"x".repeat(1 << 20), "row 2 cannot be read"),
             ("", "no payout"),
         ] {
             let why = parse(&format!("payment,amount,reference,status\n{rows}")).unwrap_err();
             assert!(why.contains(cause), "{why}");
         }
-        assert!(parse("payment,amount,reference,nominal\n").unwrap_err().contains("columns 2 and 4"));
-        assert!(parse("payment,amount\na/1,1\n").unwrap_err().contains("payment, amount and reference"));
+        assert!(parse("payment,amount,reference,Amount\na/1,1,r,1").unwrap_err().contains("columns 2 and 4"));
+        assert!(parse("payment,amount\na/1,1\n").unwrap_err().contains("payment, amount, reference"));
         assert!(read_bytes(b"PK\x03\x04").unwrap_err().contains("save it as CSV"));
         let retried = parse("payment,amount,reference,status\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
         assert_eq!(retried.iter().map(|payout| payout.is_paid).collect::<Vec<_>>(), [false, true]);

@@ -1,0 +1,277 @@
+//! `reconcile`: compares a gateway's statement with the ledger, and records the payments whose
+//! notification never arrived.
+
+mod compare;
+mod dates;
+mod spool;
+mod statement;
+
+use std::io::{self, IsTerminal as _};
+use std::ops::Range;
+use std::path::PathBuf;
+
+use clap::Args;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use serde_json::json;
+
+use self::compare::{Finding, Recorded, Verdict, compare};
+use self::dates::DateOrder;
+use self::spool::{Item, Spool};
+use self::statement::{Movement, Statement};
+use super::list::each_payment;
+use crate::domain::OrderId;
+use crate::limits::{RECONCILE_PARTITIONS, ROWS_IN_FLIGHT};
+use crate::operations::cli::Global;
+use crate::operations::cli::audit::progress::Progress;
+use crate::operations::cli::connection::Call;
+use crate::operations::cli::exit::{Code, Failure};
+use crate::operations::cli::output::{self, Record, rupiah};
+use crate::operations::cli::pages::{self, Page};
+use crate::operations::cli::time::PeriodArgs;
+use crate::proto::admin::ListPaymentsRequest;
+use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use crate::proto::v1::{Payment, PaymentOutcome, RecordPaymentRequest};
+use crate::transport::gateways::{ForeignIds, Source};
+
+const COLUMNS: [&str; 7] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem"];
+/// The verdicts in their order, and then the payments of other systems.
+const RESULTS: [&str; 5] = ["matches", "missing_in_ledger", "missing_at_gateway", "differs", "not_compared"];
+const NOT_COMPARED: usize = 4;
+
+#[derive(Debug, Args)]
+#[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
+pub(crate) struct ReconcileArgs {
+    /// The statement, in CSV
+    file: PathBuf,
+    /// midtrans or xendit
+    #[arg(long, value_parser = parse_source)]
+    gateway: Source,
+    /// Record the missing payments that cannot count twice, so that their buyers get stamps or a refund
+    #[arg(long)]
+    apply: bool,
+    /// Do not ask before recording them
+    #[arg(long, requires = "apply")]
+    yes: bool,
+    /// Print the sums instead of the differences
+    #[arg(long)]
+    summary: bool,
+    /// How to read a date such as 05/10/2026
+    #[arg(long, value_name = "ORDER", ignore_case = true)]
+    date_order: Option<DateOrder>,
+    #[command(flatten)]
+    period: PeriodArgs,
+}
+
+fn parse_source(text: &str) -> Result<Source, &'static str> {
+    Source::ALL.into_iter().find(|source| source.name().eq_ignore_ascii_case(text.trim())).ok_or("must be midtrans or xendit")
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Sum {
+    payments: u64,
+    gateway_idr: i64,
+    ledger_idr: i64,
+}
+
+impl Sum {
+    fn add(&mut self, gateway_idr: i64, ledger_idr: i64) {
+        self.payments += 1;
+        self.gateway_idr = self.gateway_idr.saturating_add(gateway_idr);
+        self.ledger_idr = self.ledger_idr.saturating_add(ledger_idr);
+    }
+}
+
+struct Reconciliation<'a> {
+    global: &'a Global,
+    source: Source,
+    spool: Spool,
+    period: Range<i64>,
+    sums: [Sum; RESULTS.len()],
+    /// The part of the missing payments that `--apply` records.
+    recordable: Sum,
+}
+
+fn no_room(error: io::Error) -> Failure {
+    Failure::new(Code::Failed, format!("cannot use a temporary file: {error}"), "set TMPDIR to a folder with free space")
+}
+
+pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Failure> {
+    if args.apply && !args.yes && !io::stdin().is_terminal() {
+        return Err(Failure::new(Code::RefusedForSafety, "there is no terminal at which to confirm --apply", "add --yes"));
+    }
+    let mut reconciliation = Reconciliation::of_statement(global, args)?;
+    let log_index = reconciliation.add_ledger().await?;
+    reconciliation.report(args.summary, log_index).await?;
+    let (recordable, sums) = (reconciliation.recordable, reconciliation.sums);
+    let mut open: u64 = sums[Verdict::MissingInLedger as usize..NOT_COMPARED].iter().map(|sum| sum.payments).sum();
+    let mut next = "docs/reconciliation.md says what to do for each";
+    if args.apply && recordable.payments > 0 {
+        let question = format!("Record {} payments of {} in all? [y/N]", recordable.payments, rupiah(recordable.gateway_idr));
+        if !args.yes && !["y", "yes"].contains(&output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str()) {
+            return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
+        }
+        reconciliation.apply().await?;
+        open -= recordable.payments;
+    } else if recordable.payments > 0 {
+        next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
+    }
+    if open == 0 {
+        Ok(())
+    } else {
+        Err(Failure::new(
+            Code::VerificationFailed,
+            format!("{open} payments differ between the statement and the ledger"),
+            next,
+        ))
+    }
+}
+
+impl<'a> Reconciliation<'a> {
+    fn of_statement(global: &'a Global, args: &ReconcileArgs) -> Result<Self, Failure> {
+        let refused = |why| {
+            Failure::new(
+                Code::Usage,
+                format!("{}: {why}", args.file.display()),
+                "nothing was changed; check --gateway and the file",
+            )
+        };
+        let [from, until] = args.period.bounds()?;
+        let mut statement = Statement::open(&args.file, args.gateway, args.period.zone, args.date_order).map_err(refused)?;
+        let (mut spool, mut sums, mut shown) = (Spool::new().map_err(no_room)?, [Sum::default(); RESULTS.len()], 0);
+        let progress = Progress::of_bytes("reading the statement", args.file.metadata().map_or(0, |stat| stat.len()));
+        while let Some((order, entry)) = statement.next().map_err(refused)? {
+            match order {
+                Some(order) => spool.add(&order.to_string(), &Item::Statement(entry)).map_err(no_room)?,
+                None if entry.movement == Movement::Reversed => {}
+                None => sums[NOT_COMPARED].add(entry.amount_idr, 0),
+            }
+            let read = statement.table.bytes_read();
+            progress.advance(read - std::mem::replace(&mut shown, read));
+        }
+        progress.finish();
+        let empty = || refused("it has no payment, so its period is unknown: pass --from and --until".to_owned());
+        let (first, last) = statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or_else(empty)?;
+        let period = if from > 0 { from } else { first }..if until > 0 { until } else { last + 1 };
+        Ok(Self { global, source: args.gateway, spool, period, sums, recordable: Sum::default() })
+    }
+
+    /// Adds the payments of every gateway and time, because a row may have been recorded by hand, or
+    /// long after it was paid. Returns the log index of the list.
+    async fn add_ledger(&mut self) -> Result<u64, Failure> {
+        let (global, mut written) = (self.global, Ok(()));
+        let add = |payment: Payment| {
+            let (name, amount_idr, at_ms) = (payment.name.unwrap_or_default(), payment.amount_idr, payment.recorded_at_ms);
+            let is_refunded = payment.refund.is_some_and(|refund| refund.settled.is_some());
+            let recorded = Recorded { gateway: name.gateway, payment_id: name.payment_id, amount_idr, at_ms, is_refunded };
+            if !OrderId::parse(&payment.order_id).is_ok_and(ForeignIds::may_include) && written.is_ok() {
+                written = self.spool.add(&payment.order_id, &Item::Ledger(recorded));
+            }
+        };
+        let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
+        written.map(|()| log_index).map_err(no_room)
+    }
+
+    /// Compares one partition, adds it to the sums, and returns its differences.
+    fn differences(&mut self, partition: usize) -> Result<Vec<Record>, Failure> {
+        let mut records = Vec::new();
+        for (order, (entries, ledger)) in self.spool.read(partition).map_err(no_room)? {
+            for finding in compare(self.source, &entries, &ledger, &self.period) {
+                let gateway_idr = finding.entry.map_or(0, |entry| entry.amount_idr);
+                let counterpart = finding.recorded.filter(|_| finding.verdict != Verdict::MissingInLedger);
+                self.sums[finding.verdict as usize].add(gateway_idr, counterpart.map_or(0, |recorded| recorded.amount_idr));
+                if self.request(&order, &finding).is_some() {
+                    self.recordable.add(gateway_idr, 0);
+                }
+                records.extend((finding.verdict != Verdict::Matches).then(|| describe(&order, &finding)));
+            }
+        }
+        Ok(records)
+    }
+
+    async fn report(&mut self, is_summary: bool, log_index: u64) -> Result<(), Failure> {
+        let (format, mut partitions) = (self.global.output, 0..RECONCILE_PARTITIONS);
+        if !is_summary {
+            let page = async |_| {
+                let records = partitions.next().map_or(Ok(Vec::new()), |partition| self.differences(partition))?;
+                Ok(Page { records, next_page_token: if partitions.is_empty() { "" } else { "more" }.to_owned() })
+            };
+            pages::print(format, &COLUMNS, None, page).await?;
+        }
+        // Also what is left if the reader has closed the pipe.
+        partitions.try_for_each(|partition| self.differences(partition).map(drop))?;
+        let columns = ["result", "payments", "gateway_idr", "ledger_idr"];
+        let row = |(result, sum): (&str, Sum)| {
+            columns
+                .into_iter()
+                .zip([json!(result), json!(sum.payments), json!(sum.gateway_idr), json!(sum.ledger_idr)])
+                .collect()
+        };
+        if is_summary {
+            output::print_records(format, &columns, RESULTS.into_iter().zip(self.sums).map(row).collect());
+        }
+        for (result, sum) in RESULTS.into_iter().zip(self.sums).filter(|_| !is_summary) {
+            eprintln!(
+                "{result}: {} payments, {} at the gateway, {} in the ledger",
+                sum.payments,
+                rupiah(sum.gateway_idr),
+                rupiah(sum.ledger_idr)
+            );
+        }
+        let [from, until] = [self.period.start, self.period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
+        eprintln!("compared as of log index {log_index}, for the period from {from} to {until}");
+        Ok(())
+    }
+
+    fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
+        let entry = finding.entry.filter(|_| finding.verdict == Verdict::MissingInLedger && finding.problem.is_none())?;
+        let (gateway, payment_id) = (self.source.name().to_owned(), entry.notified_as.clone()?);
+        Some(RecordPaymentRequest { gateway, payment_id, order_id: order.to_owned(), amount_idr: entry.amount_idr })
+    }
+
+    async fn apply(&mut self) -> Result<(), Failure> {
+        let (servers, call) =
+            (self.global.servers(), Call::write("recording a payment", "the command without --apply", "repeat the command"));
+        let record = async |request: RecordPaymentRequest| {
+            servers.call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await).await
+        };
+        let (progress, mut issued) = (Progress::of_entries("recording", self.recordable.payments), 0);
+        for partition in 0..RECONCILE_PARTITIONS {
+            let mut requests = Vec::new();
+            for (order, (entries, ledger)) in self.spool.read(partition).map_err(no_room)? {
+                requests.extend(
+                    compare(self.source, &entries, &ledger, &self.period).iter().filter_map(|it| self.request(&order, it)),
+                );
+            }
+            let recorded: Vec<_> =
+                stream::iter(requests).map(&record).buffered(ROWS_IN_FLIGHT).try_collect().await.map_err(|failure| {
+                    Failure {
+                        next: format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next),
+                        ..failure
+                    }
+                })?;
+            issued += recorded.iter().filter(|response| response.outcome() == PaymentOutcome::Applied).count() as u64;
+            progress.advance(recorded.len() as u64);
+        }
+        progress.finish();
+        eprintln!(
+            "recorded {} payments: {issued} issued stamps, and {} became refunds due",
+            self.recordable.payments,
+            self.recordable.payments - issued
+        );
+        Ok(())
+    }
+}
+
+fn describe(order: &str, finding: &Finding<'_>) -> Record {
+    let Finding { verdict, entry, recorded, problem } = finding;
+    let values = [
+        json!(RESULTS[*verdict as usize]),
+        json!(order),
+        json!(entry.map(|entry| entry.row)),
+        json!(entry.map(|entry| entry.amount_idr)),
+        json!(recorded.map(|recorded| format!("{}/{}", recorded.gateway, recorded.payment_id))),
+        json!(recorded.map(|recorded| recorded.amount_idr)),
+        json!(problem),
+    ];
+    COLUMNS.into_iter().zip(values).collect()
+}

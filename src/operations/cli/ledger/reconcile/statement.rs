@@ -1,0 +1,147 @@
+//! Rows of a gateway's statement: Midtrans' dashboard export, and Xendit's balance history and
+//! transactions report.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::dates::{self, DateOrder};
+use crate::domain::{OrderId, PaymentId};
+use crate::operations::cli::ledger::table::{Column, Table};
+use crate::operations::cli::time::Zone;
+use crate::transport::gateways::{Source, parse_extended_order, parse_own_order};
+
+const ORDER_ID: Column = &["orderid"];
+const REFERENCE: Column = &["reference", "referenceid", "externalid"];
+const AMOUNT: Column = &["amount", "grossamount"];
+const CURRENCY: Column = &["currency"];
+const STATUS: Column = &["status", "transactionstatus"];
+const TYPE: Column = &["type", "transactiontype"];
+const TIME: Column =
+    &["time", "createddateiso", "datetime", "settlementtime", "transactiontime", "createddate", "datecreated", "paymentdate"];
+const EARLIER_TIME: Column = &["transactiontime"];
+const LINE_TYPE: Column = &["linetype"];
+const DIRECTION: Column = &["debitorcredit"];
+const PRODUCT_ID: Column = &["productid"];
+const INVOICE_ID: Column = &["invoiceid"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Movement {
+    Paid,
+    /// Paid, but the gateway may still deny it.
+    Captured,
+    /// Some or all of a payment went back.
+    Reversed,
+}
+
+/// A row in which money moved. It holds no personal data.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub(super) row: u64,
+    pub(super) movement: Movement,
+    pub(super) amount_idr: i64,
+    pub(super) at_ms: i64,
+    /// The payment's id in its notification, if the statement shows it for certain.
+    pub(super) notified_as: Option<String>,
+    /// A digest of the statement's own id, which is the same in a repeated row.
+    pub(super) key: Option<String>,
+}
+
+/// Returns the key of a payment id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
+pub(super) fn key_of(source: Source, id: &str) -> String {
+    let is_prefix =
+        |prefix: &str| source == Source::Xendit && prefix.len() <= 4 && prefix.bytes().all(|byte| byte.is_ascii_lowercase());
+    let id = id.split_once(['_', '-']).filter(|(prefix, _)| is_prefix(prefix)).map_or(id, |(_, rest)| rest);
+    blake3::hash(id.as_bytes()).to_hex()[..32].to_owned()
+}
+
+pub(super) struct Statement {
+    pub(super) table: Table,
+    source: Source,
+    zone: Zone,
+    date_order: Option<DateOrder>,
+    /// The times of its earliest and latest payment so far.
+    pub(super) span: Option<(i64, i64)>,
+}
+
+impl Statement {
+    pub(super) fn open(file: &Path, source: Source, zone: Zone, date_order: Option<DateOrder>) -> Result<Self, String> {
+        let table = match source {
+            Source::Midtrans => Table::open(file, &[ORDER_ID, AMOUNT, STATUS, TIME])?,
+            Source::Xendit => Table::open(file, &[REFERENCE, AMOUNT, TYPE, TIME])?,
+        };
+        if source == Source::Xendit && !table.has(STATUS) && !(table.has(LINE_TYPE) && table.has(DIRECTION)) {
+            return Err("it needs the column Status, or the columns Line Type and Debit or Credit".to_owned());
+        }
+        Ok(Self { table, source, zone, date_order, span: None })
+    }
+
+    /// Returns the next movement of money with its order, which is `None` for another system's.
+    pub(super) fn next(&mut self) -> Result<Option<(Option<OrderId>, Entry)>, String> {
+        let merchant_id = if self.source == Source::Midtrans { ORDER_ID } else { REFERENCE };
+        while self.table.next(merchant_id)? {
+            let table = &self.table;
+            let movement = if self.source == Source::Midtrans { midtrans_movement(table)? } else { xendit_movement(table)? };
+            let Some(movement) = movement else { continue };
+            let time = if table.text(TIME)?.is_empty() && table.has(EARLIER_TIME) { EARLIER_TIME } else { TIME };
+            let at_ms = dates::parse(table.text(time)?, self.zone, self.date_order).map_err(|why| table.bad(time, why))?;
+            if !["", "idr", "rp"].contains(&table.word(CURRENCY)?.as_str()) {
+                return Err(table.bad(CURRENCY, "must be IDR"));
+            }
+            let (id, invoice) = (table.text(merchant_id)?, table.text(INVOICE_ID)?);
+            let (notified_as, own_id) = match self.source {
+                Source::Midtrans => (parse_own_order(id).map(|_| id), id),
+                Source::Xendit if invoice.is_empty() => (None, table.text(PRODUCT_ID)?),
+                // A spreadsheet may have turned it into a number.
+                Source::Xendit => (PaymentId::new(invoice).ok().map(|_| invoice), invoice),
+            };
+            // A reversal's amount is not compared, and may be negative.
+            let amount_idr =
+                if movement == Movement::Reversed { table.rupiah(AMOUNT).unwrap_or(0) } else { table.rupiah(AMOUNT)? };
+            let key = (!own_id.is_empty()).then(|| key_of(self.source, own_id));
+            let entry = Entry { row: table.row, movement, amount_idr, at_ms, notified_as: notified_as.map(str::to_owned), key };
+            if movement != Movement::Reversed {
+                self.span = Some(self.span.map_or((at_ms, at_ms), |(first, last)| (first.min(at_ms), last.max(at_ms))));
+            }
+            return Ok(Some((parse_own_order(id).or_else(|| parse_extended_order(id)), entry)));
+        }
+        Ok(None)
+    }
+}
+
+fn is_reversal(word: &str) -> bool {
+    ["refund", "chargeback", "reversal", "reversed", "void"].iter().any(|kind| word.contains(kind))
+}
+
+fn midtrans_movement(table: &Table) -> Result<Option<Movement>, String> {
+    let (status, kind) = (table.word(STATUS)?, table.word(TYPE)?);
+    Ok(Some(match status.as_str() {
+        "pending" | "authorize" | "challenge" | "expire" | "expired" | "cancel" | "cancelled" | "canceled" | "deny"
+        | "denied" | "failure" | "failed" => return Ok(None),
+        _ if is_reversal(&status) || is_reversal(&kind) => Movement::Reversed,
+        _ if ["withdrawal", "payout", "disbursement"].contains(&kind.as_str()) => return Ok(None),
+        "settlement" | "settled" => Movement::Paid,
+        "capture" | "success" => Movement::Captured,
+        _ => return Err(table.bad(STATUS, "is not one of Midtrans' transaction statuses")),
+    }))
+}
+
+fn xendit_movement(table: &Table) -> Result<Option<Movement>, String> {
+    let (kind, line, status) = (table.word(TYPE)?, table.word(LINE_TYPE)?, table.word(STATUS)?);
+    if table.has(LINE_TYPE) && table.has(DIRECTION) {
+        return Ok(match (line.as_str(), table.word(DIRECTION)?.as_str()) {
+            ("fee" | "vat" | "feereversal" | "vatreversal", _) => None,
+            ("transaction", "credit") => Some(Movement::Paid).filter(|_| !is_reversal(&kind) && !kind.contains("topup")),
+            ("transaction", "debit") => is_reversal(&kind).then_some(Movement::Reversed),
+            ("transactionreversal", direction) => (direction == "debit").then_some(Movement::Reversed),
+            ("transaction", _) => return Err(table.bad(DIRECTION, "must be DEBIT or CREDIT")),
+            _ => return Err(table.bad(LINE_TYPE, "must be TRANSACTION, FEE or VAT, or a reversal of one")),
+        });
+    }
+    Ok(match status.as_str() {
+        "pending" | "failed" | "expired" | "cancelled" | "canceled" => None,
+        _ if is_reversal(&status) || is_reversal(&kind) => Some(Movement::Reversed),
+        "success" | "successful" => kind.contains("payment").then_some(Movement::Paid),
+        _ => return Err(table.bad(STATUS, "is not one of Xendit's transaction statuses")),
+    })
+}

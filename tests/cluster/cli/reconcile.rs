@@ -1,0 +1,120 @@
+//! `reconcile`: statements with invented rows, against a running cluster.
+
+use std::process::Output;
+
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha512};
+
+use crate::harness::{Cluster, XENDIT_TOKEN};
+
+const KEY: &str = "server-key-of-the-test";
+
+fn start<const N: usize>() -> (Cluster, [String; N]) {
+    let mut cluster = Cluster::new(1);
+    std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
+    cluster.start_with(1, &[&format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display())]);
+    cluster.until_started(1);
+    cluster.form();
+    let place = |()| {
+        cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"])["order_id"].as_str().unwrap().to_owned()
+    };
+    let orders = [(); N].map(place);
+    (cluster, orders)
+}
+
+fn notify(cluster: &Cluster, gateway: &str, body: &Value) -> Value {
+    let file = cluster.path("notice");
+    std::fs::write(&file, json!({"gateway": gateway, "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body}).to_string())
+        .unwrap();
+    cluster.json(None, &["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(1)])[0]["outcome"]
+        .clone()
+}
+
+fn settlement(cluster: &Cluster, id: &str) -> Value {
+    let signature = hex::encode(Sha512::digest(format!("{id}20020000.00{KEY}")));
+    let body = json!({
+        "order_id": id, "status_code": "200", "gross_amount": "20000.00", "signature_key": signature, "transaction_status": "settlement",
+    });
+    notify(cluster, "midtrans", &body)
+}
+
+fn reconcile(cluster: &Cluster, gateway: &str, statement: impl AsRef<[u8]>, more: &str) -> Output {
+    let file = cluster.path("statement.csv");
+    std::fs::write(&file, statement).unwrap();
+    let args =
+        ["reconcile", "--gateway", gateway, file.to_str().unwrap(), "-o", "json"].into_iter().chain(more.split_whitespace());
+    let output = cluster.stampede(&args.collect::<Vec<_>>());
+    assert!(!String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).contains("example.com"));
+    output
+}
+
+/// Returns the exit code, and the number of payments of each result.
+fn counts(output: &Output) -> (i32, Vec<u64>) {
+    let rows: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    (output.status.code().unwrap(), rows.iter().map(|row| row["payments"].as_u64().unwrap()).collect())
+}
+
+#[test]
+fn lost_notifications_are_found_and_recorded_once() {
+    let (cluster, [notified, lost, cancelled, by_hand, never_paid]) = start();
+    assert_eq!([settlement(&cluster, &notified), settlement(&cluster, &never_paid)], ["recorded", "recorded"]);
+    cluster.json(None, &["order", "cancel", &cancelled]);
+    cluster.json(None, &["order", "pay", &by_hand, "--gateway", "manual"]);
+    let rows = [&notified, &format!("{lost}-2"), &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
+    let line = |(id, status): (&str, &str)| format!("2024-09-02 10:14:51,{id},20000.00,{status},buyer@example.com\n");
+    let clean = "Date & time,Order ID,Amount,Transaction status,Customer e-mail\n".to_owned()
+        + &rows.into_iter().chain([(never_paid.as_str(), "Expire")]).map(line).collect::<String>();
+    let resaved =
+        clean.replace(',', ";").replace("20000.00", "Rp 20.000,00").replace("2024-09-02 10:14:51", "02/09/2024 10.14");
+    let resaved = format!("\u{feff}Laporan transaksi\n\n{resaved}Total;;100.000;;\n").replace('\n', "\r\n");
+    let utf16: Vec<u8> = resaved.replace(';', "\t").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for saved in [clean.as_bytes(), resaved.as_bytes(), &utf16] {
+        let compared = reconcile(&cluster, "midtrans", saved, "--summary --date-order dmy --until 2200-01-01");
+        assert_eq!(counts(&compared), (12, vec![1, 3, 1, 0, 1]));
+    }
+    for (saved, flags, code, cause) in [
+        (&resaved, "--apply --yes", 2, "row 4, column 1 (time) has an ambiguous day and month"),
+        (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (status)"),
+        (&clean, "--apply", 5, "add --yes"),
+    ] {
+        let output = reconcile(&cluster, "midtrans", saved, flags);
+        assert!(output.status.code() == Some(code) && String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
+    }
+    assert_eq!(cluster.json(None, &["payment", "list"]).as_array().unwrap().len(), 3, "nothing was changed");
+
+    let applied = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
+    assert!(String::from_utf8_lossy(&applied.stderr).contains("1 issued stamps, and 1 became refunds due"), "{applied:?}");
+    let again = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
+    let left: Value = serde_json::from_slice(&again.stdout).unwrap();
+    assert_eq!((again.status.code(), left.as_array().unwrap().len(), &left[0]["order_id"]), (Some(12), 1, &json!(by_hand)));
+    assert_eq!([settlement(&cluster, &format!("{lost}-2")), settlement(&cluster, &cancelled)], ["replayed", "replayed"]);
+    assert_eq!(cluster.json(None, &["order", "get", &lost])["state"], "issued");
+    let due = cluster.json(None, &["refund", "list"]);
+    assert_eq!((due.as_array().unwrap().len(), &due[0]["order_id"]), (1, &json!(cancelled)));
+}
+
+#[test]
+fn xendit_reports_match_by_order_and_only_invoices_are_recorded() {
+    let (cluster, [wallet, invoice, account]) = start();
+    let data = json!({"id": "ewc_5b0c1d52", "reference_id": wallet, "status": "SUCCEEDED", "capture_amount": 20_000});
+    assert_eq!(notify(&cluster, "xendit", &json!({"event": "ewallet.capture", "data": data})), "recorded");
+    let history = format!(
+        "Product ID,Transaction Type,Line Type,Reference,Currency,Amount,Debit or Credit,Created Date ISO,Invoice ID\n\
+         5b0c1d52,EWALLET_PAYMENT,TRANSACTION,{wallet},IDR,20000,CREDIT,2024-09-02T03:15:09.120Z,\n\
+         5b0c1d52,EWALLET_PAYMENT,FEE,{wallet},IDR,300,DEBIT,2024-09-02T03:15:09.120Z,\n\
+         6701aa01,VA_PAYMENT,TRANSACTION,{invoice},IDR,20000,CREDIT,2024-09-02T04:00:00.000Z,66d5aa\n\
+         6701aa02,WITHDRAWAL,TRANSACTION,weekly,IDR,30000,DEBIT,2024-09-03T01:00:00.000Z,\n"
+    );
+    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes")), (0, vec![1, 1, 0, 0, 0]));
+    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![2, 0, 0, 0, 0]));
+    let paid = json!({"id": "66d5aa", "external_id": invoice, "status": "PAID", "amount": 20_000});
+    assert_eq!(notify(&cluster, "xendit", &paid), "replayed");
+    let transactions = format!(
+        "Status,Type,Currency,Amount,Reference,Created Date\n\
+         SUCCESSFUL,PAYMENT,IDR,\"20,000\",{account},\"02 Sep 2024, 10:15:09\"\n\
+         SUCCESS,REFUND,IDR,-20000,{wallet},\"03 Sep 2024, 10:15:09\"\n"
+    );
+    assert_eq!(counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")), (12, vec![0, 1, 0, 1, 0]));
+    assert_eq!(cluster.json(None, &["order", "get", &account])["state"], "awaiting_payment");
+    assert_eq!(reconcile(&cluster, "midtrans", &history, "").status.code(), Some(2));
+}
