@@ -582,9 +582,9 @@ groups:
       - alert: StampedePaymentsNotIssuing
         expr: >-
           (
-            sum by (cluster, job) (increase(cluster:stampede_payments:max{outcome!="applied"}[5m])) >= 5
+            sum by (cluster, job) (cluster:stampede_payments:rate5m{outcome!="applied"}) >= 5 / 300
           )
-          / sum by (cluster, job) (increase(cluster:stampede_payments:max[5m])) > 0.1
+          / sum by (cluster, job) (cluster:stampede_payments:rate5m) > 0.1
         for: 1m
         labels:
           severity: critical

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use stampede::proto::admin::ListRefundsDueRequest;
+use stampede::proto::v1::RecordPaymentRequest;
 
 use crate::gateways::{ORDER, midtrans, paid, place, recorded, send_to, xendit};
 use crate::support::{TOKEN, TestNode, start_with_series};
@@ -17,7 +18,9 @@ async fn refunds_due(node: &mut TestNode) -> usize {
 #[tokio::test]
 async fn any_suffix_pays_the_order_once_and_is_not_stored() {
     let mut node = start_with_series().await;
-    for (nth, suffix) in ["_Qm4-x_7TbK", "-1727384951", ".retry", "~081234567891", "x", " #2", "/é"].into_iter().enumerate() {
+    for (nth, suffix) in
+        ["_Qm4-x_7TbK", "-1727384951", "-20261229", ".retry", "~081234567891", "x", " #2", "/é"].into_iter().enumerate()
+    {
         let order = format!("{}{nth}", &ORDER[..35]);
         place(&mut node, &order).await;
         let notice = || paid(&format!("{order}{suffix}"), "20000.00");
@@ -71,5 +74,18 @@ async fn resplit_pending_notification_pays_nothing_and_needs_review() {
     assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2201"), "20000.00")).await, (422, "unknown".to_owned()));
     assert_eq!(refunds_due(&mut node).await, 0);
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn payment_recorded_by_hand_is_the_one_that_is_notified_later() {
+    let mut node = start_with_series().await;
+    place(&mut node, ORDER).await;
+    let (gateway, payment_id) = ("midtrans".to_owned(), format!("{ORDER}_abc"));
+    let by_hand =
+        RecordPaymentRequest { gateway, payment_id: payment_id.clone(), order_id: ORDER.to_owned(), amount_idr: 20_000 };
+    node.client.record_payment(by_hand).await.unwrap();
+    assert_eq!(midtrans(&node, paid(&payment_id, "20000.00")).await, replayed());
+    assert_eq!(refunds_due(&mut node).await, 0);
     node.stop().await;
 }

@@ -77,6 +77,9 @@ impl Time {
             .into_iter()
             .find_map(|form| chrono::NaiveTime::parse_and_remainder(rest.strip_prefix(['T', ' '])?, form).ok());
         let (clock, zone) = clock.unwrap_or((chrono::NaiveTime::MIN, rest));
+        if zone == rest && !zone.is_empty() && !zone.starts_with(' ') {
+            return Err("must have a T or a space after its date".to_owned());
+        }
         match zone.trim() {
             "" => positive(date.and_time(clock).and_utc().timestamp_millis()).map(|_| Self::Local(date.and_time(clock))),
             zone => Zone::parse(zone).map_err(|why| format!("its end {why}"))?.unix_ms(date.and_time(clock)).map(Self::UnixMs),
@@ -168,6 +171,7 @@ mod tests {
         }
         for (bad, cause) in [
             ("1970-01-01", "later than 1970"),
+            ("2024-09-02-14:00", "a T or a space"),
             ("2024-09-02 14:00 Jakarta", "Asia/Jakarta"),
             ("2024-09-02 02:00 PM", "Asia/Jakarta"),
             ("2024-09-02 25:00", "Asia/Jakarta"),

@@ -8,7 +8,7 @@ use super::midtrans::ChargeStatus;
 use super::response::WebhookResponse;
 use super::{Notification, Outcome, ReportedStatus};
 use crate::consensus::Consistency;
-use crate::domain::{Command, LedgerView};
+use crate::domain::{Command, LedgerView, PaymentId, PaymentName};
 use crate::limits::MIDTRANS_STATUS_TIMEOUT;
 use crate::transport::errors::Failure;
 use crate::transport::ledger_node::LedgerNode;
@@ -19,26 +19,33 @@ fn left(deadline: Instant) -> std::time::Duration {
 
 impl<N: LedgerNode> WebhookServer<N> {
     /// Moves a notification to the order with which its merchant id begins, if that order exists. A
-    /// payment that is already recorded keeps its order, so that a repeat is only replayed.
+    /// payment that is already recorded keeps its name and order, so that a repeat is only
+    /// replayed.
     pub(super) async fn find_extended_order(
         &self,
         notification: &mut Notification,
         deadline: Instant,
     ) -> Result<(), WebhookResponse> {
         let Some(ours) = notification.extends.filter(|_| notification.told != ReportedStatus::NotYet) else { return Ok(()) };
-        let name = notification.about.payment.clone();
+        // A clerk records a Midtrans payment under the merchant's id itself.
+        let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref()).and_then(|(charge, name)| {
+            Some(PaymentName { gateway: name.gateway.clone(), payment_id: PaymentId::new(&charge.order_id).ok()? })
+        });
+        let names = [notification.about.payment.clone(), by_hand];
         let look_up = move |view: &N::View| {
-            let recorded = name.as_ref().map(|name| view.payment(name)).transpose()?.flatten();
-            Ok((recorded.map(|payment| payment.order), view.order(ours)?.is_some()))
+            let recorded = names.iter().flatten().find_map(|name| view.payment(name).transpose()).transpose()?;
+            Ok((recorded, view.order(ours)?.is_some()))
         };
         let (_, (recorded, exists)) =
             self.handler.read(Consistency::Linearizable, left(deadline), look_up).await.map_err(unavailable)?;
-        if !recorded.map_or(exists, |order| order == ours) {
+        if !recorded.as_ref().map_or(exists, |payment| payment.order == ours) {
             return Ok(());
         }
-        notification.about.order = Some(ours);
-        let ReportedStatus::Paid(Command::RecordPayment { order, .. }) = &mut notification.told else { return Ok(()) };
-        *order = ours;
+        let about = &mut notification.about;
+        (about.order, about.payment) =
+            (Some(ours), recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take()));
+        let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) = &mut notification.told else { return Ok(()) };
+        (*order, *payment) = (ours, about.payment.clone().unwrap_or_else(|| payment.clone()));
         let is_ambiguous = notification.charge.as_ref().is_some_and(|charge| charge.is_ambiguous);
         if is_ambiguous && recorded.is_none() && self.midtrans_status.is_none() {
             let why = "its signature also fits another order_id, status and amount, so only GET Status can confirm it: set \

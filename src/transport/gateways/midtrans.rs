@@ -45,6 +45,10 @@ const TEST_PREFIX: &str = "payment_notif_test_";
 /// The status codes that Midtrans signs in a notification.
 const STATUS_CODES: [&str; 4] = ["200", "201", "202", "407"];
 
+/// No charge has a longer amount. A suffix that is a date, and so starts with 202, gives a longer
+/// one.
+const AMOUNT_DIGITS_MAX: usize = 12;
+
 /// The signed fields. They are parsed first, to authenticate the body before any of it is trusted.
 #[derive(Deserialize)]
 struct SignedFields {
@@ -123,7 +127,9 @@ fn has_another_split(signed: &SignedFields) -> bool {
     let text = [appended, &signed.status_code, &signed.gross_amount].concat();
     let is_amount = |rest: &str| {
         let (whole, cents) = rest.split_once('.').unwrap_or((rest, ""));
-        whole.starts_with(|first| first != '0') && whole.bytes().chain(cents.bytes()).all(|byte| byte.is_ascii_digit())
+        whole.len() <= AMOUNT_DIGITS_MAX
+            && whole.starts_with(|first| first != '0')
+            && whole.bytes().chain(cents.bytes()).all(|byte| byte.is_ascii_digit())
     };
     let mut tails = (0..text.len()).filter(|at| *at != appended.len()).filter_map(|at| text.get(at..));
     tails.any(|tail| STATUS_CODES.iter().any(|code| tail.strip_prefix(code).is_some_and(is_amount)))
@@ -435,7 +441,9 @@ mod tests {
                 }
             }
         }
-        for (appended, amount) in [("_Qm4-x_7TbK", "20000.00"), ("-1727384951", "200000.00"), ("-200-a", "2010000.00")] {
+        for (appended, amount) in
+            [("_Qm4-x_7TbK", "20000.00"), ("-1727384951", "200000.00"), ("-200-a", "2010000.00"), ("-20261229", "10000.00")]
+        {
             assert!(!has_another_split(&fields(appended, "200", amount)), "{appended} {amount}");
         }
     }

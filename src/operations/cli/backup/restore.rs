@@ -11,6 +11,7 @@ use super::{Steps, TargetArg, inspect};
 use crate::domain::LedgerTime;
 use crate::operations::backup::catalog;
 use crate::operations::backup::target::Target;
+use crate::operations::config::input;
 use crate::operations::restore::NewNode;
 use crate::operations::restore::from_backup::{self, RestorePoint, Source};
 
@@ -40,8 +41,9 @@ pub(in crate::operations::cli) struct RestoreArgs {
 
 /// Requires an offset or a zone, because a wrong guess would lose hours of orders.
 fn parse_time(text: &str) -> Result<LedgerTime, String> {
+    let has_clock = input::unquote(text).as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);
     match Time::parse(text) {
-        Ok(Time::UnixMs(ms)) => Ok(LedgerTime(ms.unsigned_abs())),
+        Ok(Time::UnixMs(ms)) if has_clock => Ok(LedgerTime(ms.unsigned_abs())),
         _ => Err("must have a date, a time, and an offset or a zone, such as 2024-09-02T14:00:00+07:00".to_owned()),
     }
 }
@@ -69,7 +71,7 @@ mod tests {
         {
             assert_eq!(parse_time(typed), Ok(LedgerTime(1_725_260_400_000)), "{typed}");
         }
-        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", ""] {
+        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB"] {
             assert!(parse_time(typed).is_err_and(|error| error.contains("offset")), "{typed}");
         }
     }

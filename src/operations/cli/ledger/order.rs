@@ -86,6 +86,9 @@ pub(crate) struct PayArgs {
     /// time needs its own id
     #[arg(long)]
     payment_id: Option<String>,
+    /// Do not ask before recording money that issues no stamps
+    #[arg(long)]
+    yes: bool,
 }
 
 #[derive(Debug, Args)]
@@ -153,7 +156,8 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
             (payment_id, amount_idr.unwrap_or(order.amount_idr))
         }
     };
-    if std::io::stdin().is_terminal() {
+    // A script that was started at a terminal may hide the question.
+    if !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && std::io::stderr().is_terminal() {
         confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr).await?;
     }
     eprintln!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
@@ -198,7 +202,7 @@ async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amo
     let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it? [y/N]", rupiah(amount_idr));
     match output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => Err(Failure::new(Code::RefusedForSafety, "the payment was not recorded", "check the order id and --amount-idr")),
+        _ => Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check the order id and --amount-idr")),
     }
 }
 

@@ -14,8 +14,8 @@ use crate::domain::Rupiah;
 use crate::limits::TABLE_ROW_BYTES_MAX;
 use crate::operations::config::input;
 
-/// A column's names in order of preference, in lower case and with letters only. The first is shown in
-/// errors.
+/// A column's names in order of preference, in lower case and with letters only. The first is shown
+/// in errors.
 pub(super) type Column = &'static [&'static str];
 
 const TOTALS: [&str; 4] = ["total", "grandtotal", "subtotal", "jumlah"];
@@ -109,20 +109,31 @@ impl Table {
         self.reader.read_byte_record(&mut self.cells).map_err(|error| format!("row {} cannot be read: {error}", self.row))
     }
 
-    /// Moves to the next row that is not empty, a repeated header or a total. Only a row with at most a
-    /// label in `key` can be a total. Returns false at the end.
+    /// Moves to the next row that is not empty, a repeated header or a total. Only a row with at
+    /// most a label in `key` can be a total. Returns false at the end.
     pub(super) fn next(&mut self, key: Column) -> Result<bool, String> {
         while self.read_row()? {
             let (row, separator, width) = (self.row, self.separator, self.header.len());
-            let hides_a_row = |cell: &[u8]| cell.contains(&b'\n') && cell.split(|byte| *byte == separator).count() >= width;
+            let hides_a_row = |cell: &[u8]| cell.contains(&b'\n') && cell.split(|byte| *byte == separator).count() >= width - 1;
             if self.cells.iter().any(hides_a_row) {
                 return Err(format!("row {row} has a quote that is not closed"));
             }
             let (id, filled) =
                 (self.text(key)?.to_ascii_lowercase(), self.cells.iter().filter(|cell| !cell.trim_ascii().is_empty()).count());
             let has_label = || self.cells.iter().any(|cell| TOTALS.iter().any(|total| word(cell).starts_with(total)));
-            let is_total = TOTALS.contains(&id.replace(' ', "").as_str()) || id.is_empty() && (filled <= 1 || has_label());
-            if is_total || self.cells.iter().map(word).eq(self.header.iter().cloned()) {
+            let is_unsplit = |cell: &[u8]| {
+                b",;\t".iter().any(|other| *other != separator && cell.split(|byte| byte == other).count() >= width)
+            };
+            if filled == 1 && self.cells.get(0).is_some_and(is_unsplit) {
+                return Err(format!("row {row} has another separator than the header"));
+            }
+            let is_header =
+                key.contains(&word(id.as_bytes()).as_str()) && !id.contains(|c: char| c.is_ascii_digit() || c == '/');
+            if filled == 0 || is_header {
+                continue;
+            }
+            if TOTALS.contains(&id.replace(' ', "").as_str()) || id.is_empty() && (filled == 1 || has_label()) {
+                eprintln!("note: row {row} has no {}, and is taken for a total", key[0]);
                 continue;
             }
             if self.cells.iter().skip(width).any(|cell| !cell.is_empty()) {
@@ -133,6 +144,11 @@ impl Table {
             return Ok(true);
         }
         Ok(false)
+    }
+
+    /// Gives the name `part` to every column whose heading contains it.
+    pub(super) fn name_by_part(&mut self, part: &str) {
+        self.header.iter_mut().filter(|heading| heading.contains(part)).for_each(|heading| part.clone_into(heading));
     }
 
     pub(super) fn bytes_read(&self) -> u64 {
@@ -151,7 +167,7 @@ impl Table {
     pub(super) fn text(&self, column: Column) -> Result<&str, String> {
         let Some(at) = self.place(column) else { return Ok("") };
         if let Some(other) = self.header.iter().rposition(|heading| *heading == self.header[at]).filter(|other| *other != at) {
-            return Err(format!("columns {} and {} have the same name: remove one", at + 1, other + 1));
+            return Err(format!("columns {} and {} are both the {}: remove one", at + 1, other + 1, column[0]));
         }
         let text = str::from_utf8(self.cells.get(at).unwrap_or_default()).map_err(|_| self.bad(column, "is not UTF-8 text"))?;
         Ok(input::trim(text).trim_start_matches('\''))

@@ -1,7 +1,7 @@
 //! Comparison of one order's rows in a statement with its payments in the ledger.
 //!
-//! A missing payment is recorded only if that cannot count the same money twice: its notification's id
-//! is certain, and no payment of the order may be this one under another name.
+//! A missing payment is recorded only if that cannot count the same money twice: its notification's
+//! id is certain, and no payment of the order may be this one under another name.
 
 use std::ops::Range;
 

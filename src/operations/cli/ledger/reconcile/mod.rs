@@ -46,7 +46,8 @@ pub(crate) struct ReconcileArgs {
     /// midtrans or xendit
     #[arg(long, value_parser = parse_source)]
     gateway: Source,
-    /// Record the missing payments that cannot count twice, so that their buyers get stamps or a refund
+    /// Record the missing payments that cannot count twice, so that their buyers get stamps or a
+    /// refund
     #[arg(long)]
     apply: bool,
     /// Do not ask before recording them
@@ -155,8 +156,8 @@ impl<'a> Reconciliation<'a> {
         Ok(Self { global, source: args.gateway, spool, period, sums, recordable: Sum::default() })
     }
 
-    /// Adds the payments of every gateway and time, because a row may have been recorded by hand, or
-    /// long after it was paid. Returns the log index of the list.
+    /// Adds the payments of every gateway and time, because a row may have been recorded by hand,
+    /// or long after it was paid. Returns the log index of the list.
     async fn add_ledger(&mut self) -> Result<u64, Failure> {
         let (global, mut written) = (self.global, Ok(()));
         let add = |payment: Payment| {

@@ -1,5 +1,5 @@
-//! Temporary files that group a statement's rows and the ledger's payments by order, so that neither
-//! has to fit in memory.
+//! Temporary files that group a statement's rows and the ledger's payments by order, so that
+//! neither has to fit in memory.
 
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -13,7 +13,7 @@ const PAYMENT: Column = &["payment", "paymentid", "pembayaran", "idpembayaran"];
 const GATEWAY: Column = &["gateway"];
 const AMOUNT: Column = &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"];
 const REFERENCE: Column = &["reference", "referenceno", "referencenumber", "referensi", "noreferensi", "noref"];
-const STATUS: Column = &["status", "transferstatus", "payoutstatus", "statustransfer", "statustransaksi", "transactionstatus"];
+const STATUS: Column = &["status"];
 const PAID: [&str; 7] = ["completed", "success", "successful", "succeeded", "paid", "berhasil", "sukses"];
 const NOT_PAID: [&str; 12] = [
     "failed",
@@ -45,13 +45,23 @@ pub(super) fn read(file: &Path) -> Result<Vec<Payout>, Failure> {
 }
 
 fn payouts(mut table: Table) -> Result<Vec<Payout>, String> {
-    let (mut payouts, mut paid_in) = (Vec::new(), HashMap::new());
+    table.name_by_part(STATUS[0]);
+    if !table.has(STATUS) {
+        eprintln!("note: the file has no status column, so every row counts as paid out");
+    }
+    let (mut payouts, mut seen) = (Vec::new(), HashMap::<_, Vec<(u64, bool, String)>>::new());
     while table.next(PAYMENT)? {
-        let (payout, row) = (payout(&table)?, table.row);
-        let name = (payout.request.gateway.clone(), payout.request.payment_id.clone());
-        if let Some(first) = payout.is_paid.then(|| paid_in.insert(name, row)).flatten() {
-            return Err(format!("rows {first} and {row} refund the same payment: find out whether it was paid out twice"));
+        let (payout, row, reference) = (payout(&table)?, table.row, table.text(REFERENCE)?.to_owned());
+        let earlier = seen.entry((payout.request.gateway.clone(), payout.request.payment_id.clone())).or_default();
+        for (first, was_paid, its_reference) in earlier.iter() {
+            // Only a new transfer after a failed one is clear.
+            if *was_paid || payout.is_paid && *its_reference == reference {
+                return Err(format!(
+                    "rows {first} and {row} refund the same payment: find out whether it was paid twice, or came back"
+                ));
+            }
         }
+        earlier.push((row, payout.is_paid, reference));
         if payouts.len() == PAYOUTS_MAX {
             return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it"));
         }
@@ -125,6 +135,9 @@ mod tests {
             ("a/1,20000,r,success\na/1,20000,s,success", "rows 2 and 3 refund the same payment"),
             ("a/1,20000,r,\"success\na/2,20000,s,success", "row 2 has a quote that is not closed"),
             (&"x".repeat(1 << 20), "row 2 cannot be read"),
+            ("a/1,20000,r,success\na/1,20000,s,reversed", "rows 2 and 3 refund the same payment"),
+            ("a/1,20000,r,reversed\na/1,20000,r,success", "rows 2 and 3 refund the same payment"),
+            ("a/1,20000,r,success\na/2;20000;s;success", "row 3 has another separator"),
             ("", "no payout"),
         ] {
             let why = parse(&format!("payment,amount,reference,status\n{rows}")).unwrap_err();
@@ -133,7 +146,7 @@ mod tests {
         assert!(parse("payment,amount,reference,Amount\na/1,1,r,1").unwrap_err().contains("columns 2 and 4"));
         assert!(parse("payment,amount\na/1,1\n").unwrap_err().contains("payment, amount, reference"));
         assert!(read_bytes(b"PK\x03\x04").unwrap_err().contains("save it as CSV"));
-        let retried = parse("payment,amount,reference,status\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
+        let retried = parse("payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
         assert_eq!(retried.iter().map(|payout| payout.is_paid).collect::<Vec<_>>(), [false, true]);
     }
 }
