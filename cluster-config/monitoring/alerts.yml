@@ -580,11 +580,7 @@ groups:
           description: '{{ $value | humanize }} checks of the ledger totals in 5 minutes found a violation of the {{ $labels.invariant }} invariant.'
           runbook_url: runbooks/StampedeInvariantViolated.md
       - alert: StampedePaymentsNotIssuing
-        expr: >-
-          (
-            sum by (cluster, job) (cluster:stampede_payments:rate5m{outcome!="applied"}) >= 5 / 300
-          )
-          / sum by (cluster, job) (cluster:stampede_payments:rate5m) > 0.1
+        expr: (sum by (cluster, job) (cluster:stampede_payments:rate5m{outcome!="applied"}) >= 5 / 300) / sum by (cluster, job) (cluster:stampede_payments:rate5m) > 0.1
         for: 1m
         labels:
           severity: critical

@@ -480,9 +480,9 @@ async fn saved_notifications_can_be_replayed() {
 #[tokio::test]
 async fn replay_rejects_invalid_request_without_showing_secrets() {
     for (gateway, headers, named) in [
-        ("xendit", json!({ "x callback token": "hush" }), "x callback token"),
-        ("xendit", json!({ "x-callback-token": "hush\n" }), "x-callback-token"),
-        ("xen dit", json!({}), "xen dit"),
+        ("xendit", json!({ "x callback token": "hush" }), "headers has an invalid name"),
+        ("xendit", json!({ "x-callback-token": "hush\nhush" }), "headers has an invalid value"),
+        ("xen dit", json!({}), "its gateway"),
     ] {
         let file = tempfile::NamedTempFile::new().unwrap();
         let kept = json!({ "gateway": gateway, "headers": headers, "body": "{}" });

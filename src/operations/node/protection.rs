@@ -5,12 +5,14 @@ use std::io;
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
 use tokio::net::{TcpListener, UnixListener};
 
 use super::read_gateway_secrets;
 use super::reload::{self, Files};
+use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::operations::metrics::{Reloaded, SecurityStats};
@@ -90,7 +92,8 @@ impl Protection {
 
     pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, node: &ClusterNode) -> Listener {
         let (tls, denials) = (self.stats.node.as_ref(), self.stats.denials.clone());
-        let access = Access::new(config.security.enforces_roles(), tls, node.clone(), denials);
+        let access =
+            Access::new(config.security.enforces_roles(), tls, node.ledger().clone(), is_behind(node.clone()), denials);
         Listener { acceptor: self.acceptor(port), access, ..tcp.into() }
     }
 
@@ -110,6 +113,20 @@ impl Protection {
 
     fn acceptor(&self, port: Port) -> Acceptor {
         self.stats.node.clone().map_or(Acceptor::Plaintext, |tls| Acceptor::Node(tls, port, self.stats.denials.clone()))
+    }
+}
+
+/// Until a node has heard a leader, it cannot know how far behind it is.
+fn is_behind(node: ClusterNode) -> impl Fn() -> bool + Send + Sync {
+    let has_heard_leader = AtomicBool::new(false);
+    move || {
+        if !has_heard_leader.load(Ordering::Relaxed) {
+            if !node.hears_leader() {
+                return true;
+            }
+            has_heard_leader.store(true, Ordering::Relaxed);
+        }
+        node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
     }
 }
 

@@ -6,7 +6,6 @@
 use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
@@ -26,10 +25,9 @@ use super::rights::Rights;
 use super::table::{self, Allowed};
 use super::tls::{Tls, TlsMode};
 use crate::domain::{Caller, Credential, Role};
-use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::storage::RocksLedger;
 use crate::storage::access::AccessState;
 use crate::transport::errors::{Failure, Reason};
-use crate::transport::ledger_node::ClusterNode;
 
 /// The access policy of a node. The default checks nothing.
 #[derive(Clone, Default)]
@@ -41,9 +39,8 @@ struct Policy {
     requires_tls: bool,
     /// The cluster of the node's certificate, or empty without TLS.
     cluster: String,
-    node: ClusterNode,
-    /// Until then it cannot know how far behind it is.
-    has_heard_leader: AtomicBool,
+    ledger: RocksLedger,
+    is_behind: Box<dyn Fn() -> bool + Send + Sync>,
     denials: Arc<Denials>,
 }
 
@@ -51,18 +48,18 @@ struct Policy {
 type Denied = (Denial, String);
 
 impl Access {
+    /// `is_behind` says whether `ledger` may lack a change of the keys.
     #[must_use]
-    pub fn new(enforces_roles: bool, tls: Option<&Tls>, node: ClusterNode, denials: Arc<Denials>) -> Self {
+    pub fn new(
+        enforces_roles: bool,
+        tls: Option<&Tls>,
+        ledger: RocksLedger,
+        is_behind: impl Fn() -> bool + Send + Sync + 'static,
+        denials: Arc<Denials>,
+    ) -> Self {
         let requires_tls = tls.is_some_and(|tls| tls.mode == TlsMode::Require);
         let cluster = tls.map(|tls| tls.current().cluster.clone()).unwrap_or_default();
-        Self(Some(Arc::new(Policy {
-            enforces_roles,
-            requires_tls,
-            cluster,
-            node,
-            has_heard_leader: AtomicBool::new(false),
-            denials,
-        })))
+        Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, is_behind: Box::new(is_behind), denials })))
     }
 
     /// Checks a call, and attaches its caller's [`Rights`]. The result ends its response if the
@@ -72,9 +69,9 @@ impl Access {
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
     pub(crate) fn authorize<B>(&self, request: &mut Request<B>, remote: &Remote) -> Result<Revocable, Failure> {
         let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
-        let (ledger, path) = (policy.node.ledger(), request.uri().path());
+        let (ledger, path) = (&policy.ledger, request.uri().path());
         // Asked before the keys are read, so that those are at least as new.
-        let is_behind = policy.is_behind();
+        let is_behind = (policy.is_behind)();
         let checked = policy.check(path, request.headers(), remote.proof(), &ledger.access().0);
         let needs_current_keys = || match &checked {
             Ok(None | Some((_, Grant::Permanent))) => false,
@@ -95,16 +92,6 @@ impl Access {
 }
 
 impl Policy {
-    fn is_behind(&self) -> bool {
-        if !self.has_heard_leader.load(Ordering::Relaxed) {
-            if !self.node.hears_leader() {
-                return true;
-            }
-            self.has_heard_leader.store(true, Ordering::Relaxed);
-        }
-        self.node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
-    }
-
     /// Returns the caller, or `None` if the call is allowed without one.
     fn check(
         &self,

@@ -56,11 +56,11 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     let webhook = Some(WEBHOOK.resolve(&webhook)?).filter(|given| !given.is_empty()).unwrap_or_else(|| global.webhook.clone());
     let (notifications, dialer) = (saved::read(&file)?, global.credentials.dialer()?);
     let (mut records, mut left, mut rejected, mut last_error) = (Vec::new(), Vec::new(), 0, None);
-    let mut patience = global.timeout;
+    let mut retry_for = global.timeout;
     for notification in &notifications {
-        let sent = send(&webhook, dialer, notification, patience).await;
+        let sent = send(&webhook, dialer, notification, retry_for).await;
         // After a line that is stuck, each gets one attempt at every node until one is answered.
-        patience = if sent.is_ok() { global.timeout } else { Duration::ZERO };
+        retry_for = if sent.is_ok() { global.timeout } else { Duration::ZERO };
         match sent {
             Ok(answer) => {
                 rejected += usize::from(!answer.0.is_success());
@@ -120,10 +120,10 @@ struct Stuck {
     why: String,
 }
 
-/// Tries every node, and starts over for as long as `patience` lasts, until one returns a status
+/// Tries every node, and starts over for as long as `retry_for`, until one returns a status
 /// other than 503.
-async fn send(addresses: &[String], dialer: &Dialer, notice: &Notification, patience: Duration) -> Result<Answer, Stuck> {
-    let (deadline, mut stuck) = (Instant::now() + patience, Stuck::default());
+async fn send(addresses: &[String], dialer: &Dialer, notice: &Notification, retry_for: Duration) -> Result<Answer, Stuck> {
+    let (deadline, mut stuck) = (Instant::now() + retry_for, Stuck::default());
     let within = CLI_ATTEMPT_TIMEOUT + MIDTRANS_STATUS_TIMEOUT;
     loop {
         for address in addresses {
