@@ -60,7 +60,8 @@ fn lost_notifications_are_found_and_recorded_once() {
     assert_eq!([settlement(&cluster, &notified), settlement(&cluster, &never_paid)], ["recorded", "recorded"]);
     cluster.json(None, &["order", "cancel", &cancelled]);
     cluster.json(None, &["order", "pay", &by_hand, "--gateway", "manual"]);
-    let rows = [&notified, &format!("{lost}-2"), &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
+    let second_charge = format!("{lost}-2");
+    let rows = [&notified, &second_charge, &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
     let line = |(id, status): (&str, &str)| format!("2024-09-02 10:14:51,{id},20000.00,{status},buyer@example.com\n");
     let clean = "Date & time,Order ID,Amount,Transaction status,Customer e-mail\n".to_owned()
         + &rows.into_iter().chain([(never_paid.as_str(), "Expire")]).map(line).collect::<String>();
@@ -87,7 +88,7 @@ fn lost_notifications_are_found_and_recorded_once() {
     let again = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
     let left: Value = serde_json::from_slice(&again.stdout).unwrap();
     assert_eq!((again.status.code(), left.as_array().unwrap().len(), &left[0]["order_id"]), (Some(12), 1, &json!(by_hand)));
-    assert_eq!([settlement(&cluster, &format!("{lost}-2")), settlement(&cluster, &cancelled)], ["replayed", "replayed"]);
+    assert_eq!([settlement(&cluster, &second_charge), settlement(&cluster, &cancelled)], ["replayed", "replayed"]);
     assert_eq!(cluster.json(None, &["order", "get", &lost])["state"], "issued");
     let due = cluster.json(None, &["refund", "list"]);
     assert_eq!((due.as_array().unwrap().len(), &due[0]["order_id"]), (1, &json!(cancelled)));
