@@ -38,6 +38,17 @@ pub(super) struct Finding<'a> {
     pub(super) problem: Option<&'static str>,
 }
 
+/// Exports that overlap repeat a row.
+fn distinct_payments(entries: &[Entry]) -> Vec<&Entry> {
+    let mut paid: Vec<&Entry> = Vec::new();
+    for entry in entries.iter().filter(|entry| entry.movement != Movement::Reversed) {
+        if !paid.iter().any(|seen| seen.key.is_some() && (&seen.key, seen.amount_idr) == (&entry.key, entry.amount_idr)) {
+            paid.push(entry);
+        }
+    }
+    paid
+}
+
 /// `period` is the time in which the statement should have every payment.
 pub(super) fn compare<'a>(
     source: Source,
@@ -46,13 +57,7 @@ pub(super) fn compare<'a>(
     period: &Range<i64>,
 ) -> Vec<Finding<'a>> {
     let reversal = entries.iter().find(|entry| entry.movement == Movement::Reversed);
-    let mut paid: Vec<&Entry> = Vec::new();
-    for entry in entries.iter().filter(|entry| entry.movement != Movement::Reversed) {
-        // Exports that overlap repeat a row.
-        if !paid.iter().any(|seen| seen.key.is_some() && (&seen.key, seen.amount_idr) == (&entry.key, entry.amount_idr)) {
-            paid.push(entry);
-        }
-    }
+    let mut paid = distinct_payments(entries);
     let (mut unmatched, mut findings): (Vec<&Recorded>, _) = (ledger.iter().collect(), Vec::new());
     let is_ours = |recorded: &Recorded| recorded.gateway == source.name();
     // Midtrans' own charge ids are exact, so two that differ are two payments.
