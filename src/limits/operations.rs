@@ -159,7 +159,7 @@ pub const PAYOUTS_MAX: usize = 1_000_000;
 pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
 /// Temporary files of a reconciliation. One is in memory at a time.
 pub const RECONCILE_PARTITIONS: usize = 128;
-/// How much earlier than its time in a statement a payment may have been recorded.
+/// Difference between a payment's times in a statement and in the ledger, if it has no id to go by.
 pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;
 /// Rows of a payout file or a statement that are sent at once.
 pub const ROWS_IN_FLIGHT: usize = 16;

@@ -74,8 +74,8 @@ fn lost_notifications_are_found_and_recorded_once() {
         assert_eq!(counts(&compared), (12, vec![1, 3, 1, 0, 1]));
     }
     for (saved, flags, code, cause) in [
-        (&resaved, "--apply --yes", 2, "row 4, column 1 (time) has an ambiguous day and month"),
-        (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (status)"),
+        (&resaved, "--apply --yes", 2, "row 4, column 1 (datetime) has an ambiguous day and month"),
+        (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (transactionstatus)"),
         (&clean, "--apply", 5, "add --yes"),
     ] {
         let output = reconcile(&cluster, "midtrans", saved, flags);
@@ -106,6 +106,10 @@ fn xendit_reports_match_by_order_and_only_invoices_are_recorded() {
          6701aa01,VA_PAYMENT,TRANSACTION,{invoice},IDR,20000,CREDIT,2024-09-02T04:00:00.000Z,66d5aa\n\
          6701aa02,WITHDRAWAL,TRANSACTION,weekly,IDR,30000,DEBIT,2024-09-03T01:00:00.000Z,\n"
     );
+    for reference in ["rfd-1", "0f6e7c1a-0000-4000-8000-000000000001"] {
+        let refunded = format!("{history}6701aa03,REFUND,TRANSACTION,{reference},IDR,20000,DEBIT,2024-09-03T02:00:00.000Z,\n");
+        assert_eq!(counts(&reconcile(&cluster, "xendit", &refunded, "--summary --apply --yes")), (12, vec![1, 1, 0, 0, 0]));
+    }
     assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes")), (0, vec![1, 1, 0, 0, 0]));
     assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![2, 0, 0, 0, 0]));
     let paid = json!({"id": "66d5aa", "external_id": invoice, "status": "PAID", "amount": 20_000});
@@ -118,4 +122,23 @@ fn xendit_reports_match_by_order_and_only_invoices_are_recorded() {
     assert_eq!(counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")), (12, vec![0, 1, 0, 1, 0]));
     assert_eq!(cluster.json(None, &["order", "get", &account])["state"], "awaiting_payment");
     assert_eq!(reconcile(&cluster, "midtrans", &history, "").status.code(), Some(2));
+}
+
+#[test]
+fn refused_payment_does_not_hold_up_the_others() {
+    let (cluster, orders) = start::<4>();
+    let [mistaken, paid_instead, ..] = &orders;
+    cluster.json(None, &["order", "pay", paid_instead, "--gateway", "midtrans", "--payment-id", mistaken]);
+    let rows = [mistaken, &orders[2], &orders[3]].map(|order| format!("{order},20000,settlement,2024-09-02 10:00,Pending\n"));
+    let applied = reconcile(
+        &cluster,
+        "midtrans",
+        format!("Order ID,Amount,Transaction status,Transaction time,Status\n{}", rows.concat()),
+        "--apply --yes",
+    );
+    let said = String::from_utf8_lossy(&applied.stderr);
+    assert!(
+        applied.status.code() == Some(12) && said.contains("PAYMENT_ID_REUSED") && said.contains("2 issued stamps"),
+        "{said}"
+    );
 }

@@ -184,7 +184,8 @@ impl Table {
 
     /// Names the cell of the current row that has a problem.
     pub(super) fn bad(&self, column: Column, why: impl Display) -> String {
-        format!("row {}, column {} ({}) {why}", self.row, self.place(column).map_or(0, |at| at + 1), column[0])
+        let (number, heading) = self.place(column).map_or((0, column[0]), |at| (at + 1, &self.header[at]));
+        format!("row {}, column {number} ({heading}) {why}", self.row)
     }
 }
 

@@ -38,82 +38,131 @@ pub(super) struct Finding<'a> {
     pub(super) problem: Option<&'static str>,
 }
 
-/// Exports that overlap repeat a row.
-fn distinct_payments(entries: &[Entry]) -> Vec<&Entry> {
-    let mut paid: Vec<&Entry> = Vec::new();
-    for entry in entries.iter().filter(|entry| entry.movement != Movement::Reversed) {
-        if !paid.iter().any(|seen| seen.key.is_some() && (&seen.key, seen.amount_idr) == (&entry.key, entry.amount_idr)) {
-            paid.push(entry);
-        }
-    }
-    paid
+/// What holds for the whole statement.
+pub(super) struct Scope {
+    pub(super) source: Source,
+    /// The time in which it should have every payment.
+    pub(super) period: Range<i64>,
+    /// The smallest refund that names no payment. It may be of any payment that is not smaller.
+    pub(super) unplaced_refund_idr: Option<i64>,
 }
 
-/// `period` is the time in which the statement should have every payment.
-pub(super) fn compare<'a>(
-    source: Source,
-    entries: &'a [Entry],
-    ledger: &'a [Recorded],
-    period: &Range<i64>,
-) -> Vec<Finding<'a>> {
-    let reversal = entries.iter().find(|entry| entry.movement == Movement::Reversed);
-    let mut paid = distinct_payments(entries);
-    let (mut unmatched, mut findings): (Vec<&Recorded>, _) = (ledger.iter().collect(), Vec::new());
-    let is_ours = |recorded: &Recorded| recorded.gateway == source.name();
-    // Midtrans' own charge ids are exact, so two that differ are two payments.
-    let has_exact_id = |recorded: &Recorded| {
-        source == Source::Midtrans && is_ours(recorded) && parse_own_order(&recorded.payment_id).is_some()
+/// Returns the payments and the reversals. Exports that overlap repeat a row.
+fn distinct_rows(entries: &[Entry]) -> (Vec<&Entry>, Vec<&Entry>) {
+    let was_paid = |entry: &Entry| {
+        entries.iter().any(|it| it.movement.is_payment() && it.transaction.is_some() && it.transaction == entry.transaction)
     };
-    let same_id = |entry: &Entry, recorded: &Recorded| entry.key == Some(key_of(source, &recorded.payment_id));
-    let same_money = |entry: &Entry, recorded: &Recorded| {
-        !has_exact_id(recorded)
-            && entry.amount_idr == recorded.amount_idr
-            && recorded.at_ms >= entry.at_ms - STATEMENT_TIME_TOLERANCE_MS
-    };
-    for is_same in [&same_id as &dyn Fn(&Entry, &Recorded) -> bool, &same_money] {
-        paid.retain(|entry| {
-            let Some(at) = unmatched.iter().position(|recorded| is_ours(recorded) && is_same(entry, recorded)) else {
-                return true;
-            };
-            let recorded = unmatched.remove(at);
-            let problem = (recorded.amount_idr != entry.amount_idr).then_some("the amounts differ");
-            let verdict = if problem.is_some() { Verdict::Differs } else { Verdict::Matches };
-            findings.push(Finding { verdict, entry: Some(*entry), recorded: Some(recorded), problem });
-            false
-        });
-    }
-    for entry in &paid {
-        let other = unmatched.iter().copied().find(|recorded| !has_exact_id(recorded));
-        let is_listed_twice =
-            entries.iter().any(|it| it.key.is_some() && it.key == entry.key && it.amount_idr != entry.amount_idr);
-        let problem = match () {
-            () if reversal.is_some() => Some("the gateway has returned money of this order"),
-            () if is_listed_twice => Some("the statement has this payment with two amounts"),
-            () if other.is_some() => Some("the order's other payment may be the same money"),
-            () if entry.movement == Movement::Captured => Some("it is not settled yet"),
-            () => entry.notified_as.is_none().then_some("its id is uncertain: resend its notification from the dashboard"),
+    let mut rows: Vec<&Entry> = Vec::new();
+    for entry in entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry)) {
+        let is_repeat = |seen: &&Entry| {
+            seen.is_same_charge(entry) && !seen.contradicts(entry) && seen.movement.is_payment() == entry.movement.is_payment()
         };
-        findings.push(Finding { verdict: Verdict::MissingInLedger, entry: Some(*entry), recorded: other, problem });
+        if !rows.iter().any(is_repeat) {
+            rows.push(entry);
+        }
     }
-    if let Some(reversal) = reversal {
-        let kept =
-            ledger.iter().find(|recorded| is_ours(recorded)).filter(|_| !ledger.iter().any(|recorded| recorded.is_refunded));
-        let problem = Some("the gateway has returned money, and the ledger has no settled refund");
-        findings.extend(kept.map(|recorded| Finding {
-            verdict: Verdict::Differs,
-            entry: Some(reversal),
-            recorded: Some(recorded),
-            problem,
-        }));
+    rows.into_iter().partition(|entry| entry.movement.is_payment())
+}
+
+impl Entry {
+    fn is_same_charge(&self, other: &Self) -> bool {
+        self.key.is_some() && self.key == other.key
+    }
+
+    fn contradicts(&self, other: &Self) -> bool {
+        self.is_same_charge(other) && (self.amount_idr, &self.transaction) != (other.amount_idr, &other.transaction)
+    }
+}
+
+impl Scope {
+    fn is_ours(&self, recorded: &Recorded) -> bool {
+        recorded.gateway == self.source.name()
+    }
+
+    fn has_same_id(&self, entry: &Entry, recorded: &Recorded) -> bool {
+        self.is_ours(recorded) && entry.key == Some(key_of(self.source, &recorded.payment_id))
+    }
+
+    /// Whether it has the form of Midtrans' charge ids of this order, which a statement shows as
+    /// they are.
+    fn is_charge_of(&self, order: &str, recorded: &Recorded) -> bool {
+        let named = parse_own_order(&recorded.payment_id);
+        self.source == Source::Midtrans && self.is_ours(recorded) && named.is_some_and(|named| named.to_string() == order)
+    }
+
+    /// Pairs a row whose id in the ledger cannot be known.
+    fn is_same_money(&self, order: &str, entry: &Entry, recorded: &Recorded) -> bool {
+        let is_alike =
+            entry.amount_idr == recorded.amount_idr && (recorded.at_ms - entry.at_ms).abs() <= STATEMENT_TIME_TOLERANCE_MS;
+        entry.notified_as.is_none() && self.is_ours(recorded) && !self.is_charge_of(order, recorded) && is_alike
+    }
+
+    pub(super) fn compare<'a>(&self, order: &str, entries: &'a [Entry], ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
+        let (all_paid, reversals) = distinct_rows(entries);
+        let (mut paid, mut unmatched, mut findings) = (all_paid.clone(), ledger.iter().collect::<Vec<_>>(), Vec::new());
+        for by_id in [true, false] {
+            paid.retain(|entry| {
+                let is_same =
+                    |it: &&Recorded| if by_id { self.has_same_id(entry, it) } else { self.is_same_money(order, entry, it) };
+                let Some(at) = unmatched.iter().position(is_same) else { return true };
+                let recorded = unmatched.remove(at);
+                let problem = (recorded.amount_idr != entry.amount_idr).then_some("the amounts differ");
+                let verdict = if problem.is_some() { Verdict::Differs } else { Verdict::Matches };
+                findings.push(Finding { verdict, entry: Some(*entry), recorded: Some(recorded), problem });
+                false
+            });
+        }
+        for entry in paid {
+            // Only another charge that was recorded before this one was paid is surely other money.
+            let is_earlier =
+                |it: &Recorded| self.is_charge_of(order, it) && it.at_ms < entry.at_ms - STATEMENT_TIME_TOLERANCE_MS;
+            let other = unmatched.iter().copied().find(|recorded| !is_earlier(recorded));
+            let problem = match () {
+                () if !reversals.is_empty() => Some("the gateway has returned money of this order"),
+                () if self.unplaced_refund_idr.is_some_and(|idr| idr <= entry.amount_idr) => {
+                    Some("a refund that names no order may be its own")
+                }
+                () if all_paid.iter().any(|it| it.contradicts(entry)) => Some("the statement has two payments with this id"),
+                () if other.is_some() => Some("the order's other payment may be the same money"),
+                () if entry.movement == Movement::Captured => Some("it is not settled yet"),
+                () => entry.notified_as.is_none().then_some("its id is uncertain: resend its notification from the dashboard"),
+            };
+            findings.push(Finding { verdict: Verdict::MissingInLedger, entry: Some(entry), recorded: other, problem });
+        }
+        findings.extend(self.judge_reversals(&reversals, !all_paid.is_empty(), ledger));
         // Midtrans replaces a payment's row by its refund.
-        unmatched
-            .retain(|recorded| !entries.iter().any(|entry| entry.movement == Movement::Reversed && same_id(entry, recorded)));
+        unmatched.retain(|recorded| !reversals.iter().any(|entry| self.has_same_id(entry, recorded)));
+        for recorded in unmatched.into_iter().filter(|recorded| self.is_ours(recorded) && self.period.contains(&recorded.at_ms))
+        {
+            let problem = Some("check at the gateway that the money arrived");
+            findings.push(Finding { verdict: Verdict::MissingAtGateway, entry: None, recorded: Some(recorded), problem });
+        }
+        findings
     }
-    for recorded in unmatched.into_iter().filter(|recorded| is_ours(recorded) && period.contains(&recorded.at_ms)) {
-        let problem = Some("check at the gateway that the money arrived");
-        findings.push(Finding { verdict: Verdict::MissingAtGateway, entry: None, recorded: Some(recorded), problem });
+
+    /// Each reversal needs a settled refund of its own.
+    fn judge_reversals<'a>(&self, reversals: &[&'a Entry], has_paid_row: bool, ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
+        let named = |entry: &Entry| ledger.iter().find(|recorded| self.has_same_id(entry, recorded));
+        let is_spare =
+            |it: &&Recorded| self.is_ours(it) && it.is_refunded && !reversals.iter().any(|entry| self.has_same_id(entry, it));
+        let mut spare_refunds = ledger.iter().filter(is_spare);
+        let judge = |entry: &&'a Entry| {
+            let recorded = named(entry)
+                .or_else(|| spare_refunds.next())
+                .or_else(|| ledger.iter().find(|it| self.is_ours(it) && !it.is_refunded));
+            let (verdict, problem) = match recorded {
+                Some(recorded) if !recorded.is_refunded => {
+                    (Verdict::Differs, "the gateway has returned money, and the ledger has no settled refund")
+                }
+                None if entry.movement == Movement::PartlyReversed && !has_paid_row => {
+                    (Verdict::MissingInLedger, "the gateway has returned only a part of it")
+                }
+                _ => return None,
+            };
+            Some(Finding { verdict, entry: Some(*entry), recorded, problem: Some(problem) })
+        };
+        reversals.iter().filter_map(judge).collect()
     }
-    findings
 }
 
 #[cfg(test)]
@@ -126,7 +175,15 @@ mod tests {
 
     fn entry(source: Source, id: &str, movement: Movement, amount_idr: i64) -> Entry {
         let notified_as = parse_own_order(id).map(|_| id.to_owned());
-        Entry { row: 2, movement, amount_idr, at_ms: NOON, notified_as, key: Some(key_of(source, id)) }
+        Entry {
+            row: 2,
+            movement,
+            amount_idr,
+            at_ms: NOON,
+            notified_as,
+            key: Some(key_of(source, id)),
+            transaction: Some("t".into()),
+        }
     }
 
     fn recorded(name: &str) -> Recorded {
@@ -136,7 +193,11 @@ mod tests {
 
     /// Returns each verdict, and whether it needs an operator.
     fn verdicts(source: Source, entries: &[Entry], ledger: &[Recorded]) -> Vec<(Verdict, bool)> {
-        compare(source, entries, ledger, &(NOON..NOON + 1)).iter().map(|it| (it.verdict, it.problem.is_some())).collect()
+        Scope { source, period: NOON..NOON + 1, unplaced_refund_idr: None }
+            .compare(ORDER, entries, ledger)
+            .iter()
+            .map(|it| (it.verdict, it.problem.is_some()))
+            .collect()
     }
 
     #[test]
@@ -151,7 +212,28 @@ mod tests {
         for (entries, ledger, wanted) in [
             (vec![paid()], vec![ours()], vec![matches]),
             (vec![paid(), paid()], vec![], vec![to_record]),
-            (vec![row("-2", Movement::Paid, 20_000)], vec![Recorded { at_ms: NOON + 5, ..ours() }], vec![to_record]),
+            (vec![row("-2", Movement::Paid, 20_000)], vec![Recorded { at_ms: 5, ..ours() }], vec![to_record]),
+            (vec![row("-2", Movement::Paid, 20_000)], vec![Recorded { at_ms: NOON + 5, ..ours() }], vec![withheld]),
+            (vec![paid(), row("-2", Movement::Paid, 20_000)], vec![ours()], vec![matches, to_record]),
+            (
+                vec![paid()],
+                vec![Recorded { at_ms: 5, ..recorded("midtrans/0f6e7c1a-0000-4000-8000-000000000001") }],
+                vec![withheld],
+            ),
+            (vec![paid()], vec![recorded("midtrans/foreign-1")], vec![withheld, (MissingAtGateway, true)]),
+            (vec![paid(), row("", Movement::Denied, 20_000)], vec![], vec![withheld]),
+            (
+                vec![paid(), Entry { transaction: Some("u".into()), ..row("", Movement::Denied, 20_000) }],
+                vec![],
+                vec![to_record],
+            ),
+            (vec![paid(), Entry { transaction: Some("u".into()), ..paid() }], vec![ours()], vec![matches, withheld]),
+            (vec![row("", Movement::PartlyReversed, 20_000)], vec![], vec![withheld]),
+            (
+                vec![returned()],
+                vec![ours(), Recorded { is_refunded: true, at_ms: 5, ..recorded(&format!("midtrans/{ORDER}-2")) }],
+                vec![(Differs, true)],
+            ),
             (vec![row("_a", Movement::Paid, 20_000)], vec![recorded("midtrans/foreign-1")], vec![matches]),
             (vec![row("_a", Movement::Paid, 20_000)], vec![], vec![withheld]),
             (vec![paid()], vec![recorded("manual/1")], vec![withheld]),
@@ -174,6 +256,8 @@ mod tests {
         let earlier = |name| Recorded { at_ms: NOON - 2 * STATEMENT_TIME_TOLERANCE_MS, ..recorded(name) };
         let verdicts = |entries: &[Entry], ledger: &[Recorded]| verdicts(Source::Xendit, entries, ledger);
         assert_eq!(verdicts(&[row("5b0c1d52-7f3e")], &[earlier("xendit/ewc_5b0c1d52-7f3e")]), [(Matches, false)]);
+        let next_day = Recorded { at_ms: NOON + 24 * STATEMENT_TIME_TOLERANCE_MS, ..recorded("xendit/1476") };
+        assert_eq!(verdicts(&[row("57fb")], &[next_day]), [(MissingInLedger, true)]);
         assert_eq!(verdicts(&[row("57fb")], &[earlier("xendit/1476")]), [(MissingInLedger, true)]);
         assert_eq!(
             verdicts(&[row("57fb"), row("57fc")], &[recorded("xendit/1476")]),

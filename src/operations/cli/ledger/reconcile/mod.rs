@@ -7,17 +7,16 @@ mod spool;
 mod statement;
 
 use std::io::{self, IsTerminal as _};
-use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::Args;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
-use self::compare::{Finding, Recorded, Verdict, compare};
+use self::compare::{Finding, Recorded, Scope, Verdict};
 use self::dates::DateOrder;
 use self::spool::{Item, Spool};
-use self::statement::{Movement, Statement};
+use self::statement::Statement;
 use super::list::each_payment;
 use crate::domain::OrderId;
 use crate::limits::{RECONCILE_PARTITIONS, ROWS_IN_FLIGHT};
@@ -84,9 +83,8 @@ impl Sum {
 
 struct Reconciliation<'a> {
     global: &'a Global,
-    source: Source,
+    scope: Scope,
     spool: Spool,
-    period: Range<i64>,
     sums: [Sum; RESULTS.len()],
     /// The part of the missing payments that `--apply` records.
     recordable: Sum,
@@ -102,6 +100,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     }
     let mut reconciliation = Reconciliation::of_statement(global, args)?;
     let log_index = reconciliation.add_ledger().await?;
+    reconciliation.find_unplaced_refunds()?;
     reconciliation.report(args.summary, log_index).await?;
     let (recordable, sums) = (reconciliation.recordable, reconciliation.sums);
     let mut open: u64 = sums[Verdict::MissingInLedger as usize..NOT_COMPARED].iter().map(|sum| sum.payments).sum();
@@ -111,8 +110,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         if !args.yes && !["y", "yes"].contains(&output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str()) {
             return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
         }
-        reconciliation.apply().await?;
-        open -= recordable.payments;
+        open -= reconciliation.apply().await?;
     } else if recordable.payments > 0 {
         next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
     }
@@ -143,8 +141,11 @@ impl<'a> Reconciliation<'a> {
         while let Some((order, entry)) = statement.next().map_err(refused)? {
             match order {
                 Some(order) => spool.add(&order.to_string(), &Item::Statement(entry)).map_err(no_room)?,
-                None if entry.movement == Movement::Reversed => {}
-                None => sums[NOT_COMPARED].add(entry.amount_idr, 0),
+                None if entry.movement.is_payment() => sums[NOT_COMPARED].add(entry.amount_idr, 0),
+                None if args.gateway == Source::Xendit => {
+                    spool.add(&format!("row {}", entry.row), &Item::Statement(entry)).map_err(no_room)?
+                }
+                None => {}
             }
             let read = statement.table.bytes_read();
             progress.advance(read - std::mem::replace(&mut shown, read));
@@ -153,7 +154,8 @@ impl<'a> Reconciliation<'a> {
         let empty = || refused("it has no payment, so its period is unknown: pass --from and --until".to_owned());
         let (first, last) = statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or_else(empty)?;
         let period = if from > 0 { from } else { first }..if until > 0 { until } else { last + 1 };
-        Ok(Self { global, source: args.gateway, spool, period, sums, recordable: Sum::default() })
+        let scope = Scope { source: args.gateway, period, unplaced_refund_idr: None };
+        Ok(Self { global, scope, spool, sums, recordable: Sum::default() })
     }
 
     /// Adds the payments of every gateway and time, because a row may have been recorded by hand,
@@ -172,11 +174,30 @@ impl<'a> Reconciliation<'a> {
         written.map(|()| log_index).map_err(no_room)
     }
 
+    /// The reference of a refund at Xendit may be its own, and not its order's.
+    fn find_unplaced_refunds(&mut self) -> Result<(), Failure> {
+        let (mut count, mut smallest, mut example_row) = (0, None::<i64>, 0);
+        for partition in (0..RECONCILE_PARTITIONS).filter(|_| self.scope.source == Source::Xendit) {
+            let orders = self.spool.read(partition).map_err(no_room)?.into_values();
+            let unplaced = orders
+                .filter(|(entries, ledger)| ledger.is_empty() && entries.iter().all(|entry| !entry.movement.is_payment()));
+            for refund in unplaced.flat_map(|(entries, _)| entries) {
+                (count, example_row) = (count + 1, refund.row);
+                smallest = Some(smallest.map_or(refund.amount_idr, |idr| idr.min(refund.amount_idr)));
+            }
+        }
+        if count > 0 {
+            eprintln!("warning: {count} refunds name no order, such as row {example_row}: check them in the dashboard");
+        }
+        self.scope.unplaced_refund_idr = smallest;
+        Ok(())
+    }
+
     /// Compares one partition, adds it to the sums, and returns its differences.
     fn differences(&mut self, partition: usize) -> Result<Vec<Record>, Failure> {
         let mut records = Vec::new();
         for (order, (entries, ledger)) in self.spool.read(partition).map_err(no_room)? {
-            for finding in compare(self.source, &entries, &ledger, &self.period) {
+            for finding in self.scope.compare(&order, &entries, &ledger) {
                 let gateway_idr = finding.entry.map_or(0, |entry| entry.amount_idr);
                 let counterpart = finding.recorded.filter(|_| finding.verdict != Verdict::MissingInLedger);
                 self.sums[finding.verdict as usize].add(gateway_idr, counterpart.map_or(0, |recorded| recorded.amount_idr));
@@ -218,48 +239,55 @@ impl<'a> Reconciliation<'a> {
                 rupiah(sum.ledger_idr)
             );
         }
-        let [from, until] = [self.period.start, self.period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
+        let [from, until] =
+            [self.scope.period.start, self.scope.period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
         eprintln!("compared as of log index {log_index}, for the period from {from} to {until}");
         Ok(())
     }
 
     fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
         let entry = finding.entry.filter(|_| finding.verdict == Verdict::MissingInLedger && finding.problem.is_none())?;
-        let (gateway, payment_id) = (self.source.name().to_owned(), entry.notified_as.clone()?);
+        let (gateway, payment_id) = (self.scope.source.name().to_owned(), entry.notified_as.clone()?);
         Some(RecordPaymentRequest { gateway, payment_id, order_id: order.to_owned(), amount_idr: entry.amount_idr })
     }
 
-    async fn apply(&mut self) -> Result<(), Failure> {
+    /// Goes on after a payment that the ledger refuses. Returns how many it has recorded.
+    async fn apply(&mut self) -> Result<u64, Failure> {
         let (servers, call) =
             (self.global.servers(), Call::write("recording a payment", "the command without --apply", "repeat the command"));
         let record = async |request: RecordPaymentRequest| {
-            servers.call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await).await
+            let sent = servers
+                .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await)
+                .await;
+            (sent, request.order_id)
         };
-        let (progress, mut issued) = (Progress::of_entries("recording", self.recordable.payments), 0);
+        let (progress, mut issued, mut due) = (Progress::of_entries("recording", self.recordable.payments), 0, 0);
         for partition in 0..RECONCILE_PARTITIONS {
             let mut requests = Vec::new();
             for (order, (entries, ledger)) in self.spool.read(partition).map_err(no_room)? {
-                requests.extend(
-                    compare(self.source, &entries, &ledger, &self.period).iter().filter_map(|it| self.request(&order, it)),
-                );
+                requests.extend(self.scope.compare(&order, &entries, &ledger).iter().filter_map(|it| self.request(&order, it)));
             }
-            let recorded: Vec<_> =
-                stream::iter(requests).map(&record).buffered(ROWS_IN_FLIGHT).try_collect().await.map_err(|failure| {
-                    Failure {
-                        next: format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next),
-                        ..failure
+            let mut results = stream::iter(requests).map(&record).buffered(ROWS_IN_FLIGHT);
+            while let Some((result, order)) = results.next().await {
+                match result {
+                    Ok(response) if response.outcome() == PaymentOutcome::Applied => issued += 1,
+                    Ok(_) => due += 1,
+                    Err(failure) if matches!(failure.code, Code::Failed | Code::Usage) => {
+                        eprintln!("order {order}: {}", failure.message)
                     }
-                })?;
-            issued += recorded.iter().filter(|response| response.outcome() == PaymentOutcome::Applied).count() as u64;
-            progress.advance(recorded.len() as u64);
+                    Err(failure) => {
+                        return Err(Failure {
+                            next: format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next),
+                            ..failure
+                        });
+                    }
+                }
+                progress.advance(1);
+            }
         }
         progress.finish();
-        eprintln!(
-            "recorded {} payments: {issued} issued stamps, and {} became refunds due",
-            self.recordable.payments,
-            self.recordable.payments - issued
-        );
-        Ok(())
+        eprintln!("recorded {} payments: {issued} issued stamps, and {due} became refunds due", issued + due);
+        Ok(issued + due)
     }
 }
 

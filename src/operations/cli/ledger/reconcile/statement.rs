@@ -15,14 +15,15 @@ const ORDER_ID: Column = &["orderid"];
 const REFERENCE: Column = &["reference", "referenceid", "externalid"];
 const AMOUNT: Column = &["amount", "grossamount"];
 const CURRENCY: Column = &["currency"];
-const STATUS: Column = &["status", "transactionstatus"];
-const TYPE: Column = &["type", "transactiontype"];
+const STATUS: Column = &["transactionstatus", "status"];
+const TYPE: Column = &["transactiontype", "type"];
 const TIME: Column =
-    &["time", "createddateiso", "datetime", "settlementtime", "transactiontime", "createddate", "datecreated", "paymentdate"];
+    &["datetime", "createddateiso", "settlementtime", "transactiontime", "createddate", "datecreated", "paymentdate", "time"];
 const EARLIER_TIME: Column = &["transactiontime"];
 const LINE_TYPE: Column = &["linetype"];
 const DIRECTION: Column = &["debitorcredit"];
 const PRODUCT_ID: Column = &["productid"];
+const TRANSACTION_ID: Column = &["transactionid"];
 const INVOICE_ID: Column = &["invoiceid"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,11 +31,21 @@ pub(super) enum Movement {
     Paid,
     /// Paid, but the gateway may still deny it.
     Captured,
-    /// Some or all of a payment went back.
+    /// The whole payment went back, as far as the statement says.
     Reversed,
+    PartlyReversed,
+    /// An attempt was denied or cancelled. It is a reversal if the same transaction was paid
+    /// before.
+    Denied,
 }
 
-/// A row in which money moved. It holds no personal data.
+impl Movement {
+    pub(super) const fn is_payment(self) -> bool {
+        matches!(self, Self::Paid | Self::Captured)
+    }
+}
+
+/// A row in which money may have moved. It holds no personal data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) row: u64,
@@ -45,6 +56,8 @@ pub(super) struct Entry {
     pub(super) notified_as: Option<String>,
     /// A digest of the statement's own id, which is the same in a repeated row.
     pub(super) key: Option<String>,
+    /// The same for Midtrans' id of the attempt.
+    pub(super) transaction: Option<String>,
 }
 
 /// Returns the key of a payment id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
@@ -96,11 +109,20 @@ impl Statement {
                 Source::Xendit => (PaymentId::new(invoice).ok().map(|_| invoice), invoice),
             };
             // A reversal's amount is not compared, and may be negative.
-            let amount_idr =
-                if movement == Movement::Reversed { table.rupiah(AMOUNT).unwrap_or(0) } else { table.rupiah(AMOUNT)? };
+            let amount_idr = if !movement.is_payment() { table.rupiah(AMOUNT).unwrap_or(0) } else { table.rupiah(AMOUNT)? };
             let key = (!own_id.is_empty()).then(|| key_of(self.source, own_id));
-            let entry = Entry { row: table.row, movement, amount_idr, at_ms, notified_as: notified_as.map(str::to_owned), key };
-            if movement != Movement::Reversed {
+            let attempt = Some(table.text(TRANSACTION_ID)?).filter(|id| self.source == Source::Midtrans && !id.is_empty());
+            let transaction = attempt.map(|id| key_of(self.source, id));
+            let entry = Entry {
+                row: table.row,
+                movement,
+                amount_idr,
+                at_ms,
+                notified_as: notified_as.map(str::to_owned),
+                key,
+                transaction,
+            };
+            if movement.is_payment() {
                 self.span = Some(self.span.map_or((at_ms, at_ms), |(first, last)| (first.min(at_ms), last.max(at_ms))));
             }
             return Ok(Some((parse_own_order(id).or_else(|| parse_extended_order(id)), entry)));
@@ -116,8 +138,9 @@ fn is_reversal(word: &str) -> bool {
 fn midtrans_movement(table: &Table) -> Result<Option<Movement>, String> {
     let (status, kind) = (table.word(STATUS)?, table.word(TYPE)?);
     Ok(Some(match status.as_str() {
-        "pending" | "authorize" | "challenge" | "expire" | "expired" | "cancel" | "cancelled" | "canceled" | "deny"
-        | "denied" | "failure" | "failed" => return Ok(None),
+        "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => return Ok(None),
+        "cancel" | "cancelled" | "canceled" | "deny" | "denied" => Movement::Denied,
+        _ if status.contains("partial") || kind.contains("partial") => Movement::PartlyReversed,
         _ if is_reversal(&status) || is_reversal(&kind) => Movement::Reversed,
         _ if ["withdrawal", "payout", "disbursement"].contains(&kind.as_str()) => return Ok(None),
         "settlement" | "settled" => Movement::Paid,
