@@ -76,6 +76,7 @@ fn lost_notifications_are_found_and_recorded_once() {
     for (saved, flags, code, cause) in [
         (&resaved, "--apply --yes", 2, "row 4, column 1 (datetime) has an ambiguous day and month"),
         (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (transactionstatus)"),
+        (&clean.replace(&lost, "").replace("-2,", ","), "--apply --yes", 2, "row 3, column 2 (orderid) is empty"),
         (&clean, "--apply", 5, "add --yes"),
     ] {
         let output = reconcile(&cluster, "midtrans", saved, flags);

@@ -150,6 +150,7 @@ impl<'a> Reconciliation<'a> {
             let read = statement.table.bytes_read();
             progress.advance(read - std::mem::replace(&mut shown, read));
         }
+        progress.advance(statement.table.bytes_read() - shown);
         progress.finish();
         let empty = || refused("it has no payment, so its period is unknown: pass --from and --until".to_owned());
         let (first, last) = statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or_else(empty)?;

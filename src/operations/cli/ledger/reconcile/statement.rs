@@ -102,6 +102,9 @@ impl Statement {
                 return Err(table.bad(CURRENCY, "must be IDR"));
             }
             let (id, invoice) = (table.text(merchant_id)?, table.text(INVOICE_ID)?);
+            if id.is_empty() && self.source == Source::Midtrans {
+                return Err(table.bad(ORDER_ID, "is empty"));
+            }
             let (notified_as, own_id) = match self.source {
                 Source::Midtrans => (parse_own_order(id).map(|_| id), id),
                 Source::Xendit if invoice.is_empty() => (None, table.text(PRODUCT_ID)?),
