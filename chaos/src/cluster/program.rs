@@ -54,6 +54,10 @@ impl Binaries {
     pub(super) fn previous_command(&self) -> Command {
         let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
         command.envs(self.previous.is_none().then_some(("STAMPEDE_LEVEL_CAP", "0")));
+        // A node of release 0.1.0 does not start with a variable that it does not know.
+        for of_a_client in ["STAMPEDE_CONTEXT", "STAMPEDE_CONTEXTS_FILE", "STAMPEDE_TLS_DIR", "STAMPEDE_API_KEY_FILE"] {
+            command.env_remove(of_a_client);
+        }
         command
     }
 
