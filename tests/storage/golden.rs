@@ -1,19 +1,17 @@
 //! Golden tests of the bytes on disk. Any change here is a format change: old directories must
 //! remain readable, and bytes that an older program could misread need a new feature level.
 
+mod level_one;
+
 use std::fmt::Write;
 
 use prost::Message;
-use stampede::domain::caller::{Caller, Credential, Role, ShortText};
-use stampede::domain::serial_keys::KeyRotation;
-use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
-    AccountId, Command, FeatureLevel, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome,
-    Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement,
-    SettlementReference, StampNumber, Stamping, Totals,
+    AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome, Place, Policy,
+    PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement, SettlementReference,
+    StampNumber, Stamping, Totals,
 };
 use stampede::proto::storage::{AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet};
-use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede::storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
 use stampede::storage::{
@@ -21,6 +19,7 @@ use stampede::storage::{
     keys,
 };
 
+use self::level_one::{raise_level, raised_meta, restore, restored_totals, rotated_totals, rotation, series_with_gap};
 use crate::support::{
     document, open_series, order_id, payment_name, place_order, position, record_payment, series_code, set_policy,
     settle_refund, stamp_document,
@@ -326,114 +325,8 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     digest.replace_audit_head(AuditHash::GENESIS, AuditHash([9; 32]));
     all.push(("digest of the series and an audit head", digest.to_bytes().to_vec()));
     all.extend(files());
-    all.push(("meta at level 1", codec::encode_meta(&raised_meta())));
-    all.push(("audit raise level", codec::encode_audit_record(&audit_record(raise_level()))));
-    all.push(("series with a gap", codec::encode_series(&series_with_gap())));
-    all.push(("totals after a restore", codec::encode_totals(&restored_totals())));
-    all.push(("audit restore", codec::encode_audit_record(&audit_record(restore()))));
-    all.push(("totals after a key rotation", codec::encode_totals(&rotated_totals())));
-    all.push(("audit key rotation", codec::encode_audit_record(&audit_record(rotation()))));
-    all.extend(access_records().iter().map(|record| ("audit with a caller", codec::encode_audit_record(record))));
-    all.push(("meta with keys", codec::encode_meta(&meta_with_keys())));
+    all.extend(level_one::encodings());
     all
-}
-
-const GAP: SerialGap = SerialGap { first: 1_043, end: 1_500 };
-
-fn series_with_gap() -> Series {
-    Series { gaps: vec![GAP], ..series() }
-}
-
-fn restored_totals() -> Totals {
-    Totals { restored_at_index: 12, ..totals() }
-}
-
-fn rotated_totals() -> Totals {
-    Totals { key_rotations: vec![KeyRotation { from: [1; 8], to: [2; 8], place: place(12) }], ..totals() }
-}
-
-fn rotation() -> AuditBody {
-    let command = Command::RotateSerialKey { from: [1; 8], to: [2; 8] };
-    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone()]);
-    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::SerialKeyRotated };
-    AuditBody::Commands { batch, commands: vec![AuditedCommand { command, reply, expired: Vec::new() }], cluster: None }
-}
-
-fn restore() -> AuditBody {
-    let terms = SeriesTerms::new(series_code(2), StampNumber::new(0).unwrap(), 9, 10_000, 900_000, [1; 8]).unwrap();
-    let executed = [
-        (Command::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 }, Outcome::RestoreRecorded),
-        (Command::SkipSerials { series: series_code(1), floor: GAP.end }, Outcome::SerialsSkipped(GAP)),
-        (Command::OpenSeries(terms.with_floor(Some(0)).unwrap()), Outcome::SeriesOpened),
-    ];
-    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), executed.iter().map(|(command, _)| command.clone()).collect());
-    let audited = |(command, outcome)| AuditedCommand {
-        command,
-        reply: Reply { place: place(12), replayed: false, outcome },
-        expired: Vec::new(),
-    };
-    AuditBody::Commands { batch, commands: executed.map(audited).into(), cluster: None }
-}
-
-fn portal() -> Caller {
-    Caller::new(Role::Portal, "shop", Credential::ApiKey).unwrap().with_accounts(Some("web-")).unwrap()
-}
-
-fn attributed() -> AuditBody {
-    let callers = Role::ALL.into_iter().zip(Credential::ALL.into_iter().cycle());
-    let callers = callers.map(|(role, credential)| Caller::new(role, "any", credential).unwrap()).chain([portal()]);
-    let given: Vec<_> = callers.map(|caller| Command::CancelOrder { order: order_id(1) }.given_by(caller)).collect();
-    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::Refused(Refusal::NotPermitted) };
-    let commands =
-        given.iter().map(|command| AuditedCommand { command: command.clone(), reply: reply.clone(), expired: Vec::new() });
-    AuditBody::Commands {
-        commands: commands.collect(),
-        batch: CommandBatch::new(LedgerTime(1_725_000_000_000), given),
-        cluster: None,
-    }
-}
-
-fn access_changes() -> [AccessChange; 3] {
-    let revoked = RevokedCertificate { holder: portal(), expires_at: LedgerTime(9) };
-    [
-        AccessChange::CreateKey { id: [1; 8], secret: [2; 32], holder: portal() },
-        AccessChange::RevokeKey { id: [1; 8] },
-        AccessChange::RevokeCertificate { public_key: [3; 32], revoked },
-    ]
-}
-
-fn access_records() -> Vec<AuditRecord> {
-    let changes = access_changes().map(|change| ClusterCommand::ChangeAccess { change, caller: Some(portal()) });
-    let request = ClusterCommand::RecordRequest { request: ShortText::new("remove member 3").unwrap(), caller: portal() };
-    let body = |command| {
-        let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), command);
-        AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::Done) }
-    };
-    changes.into_iter().chain([request]).map(body).chain([attributed()]).map(audit_record).collect()
-}
-
-fn meta_with_keys() -> LedgerMeta {
-    let mut access = AccessState::default();
-    access_changes().into_iter().for_each(|change| access.apply(change, LedgerTime(7)).unwrap());
-    LedgerMeta { cluster: ClusterState { access: access.into(), ..raised_meta().cluster }, ..meta() }
-}
-
-#[test]
-fn callers_and_keys_round_trip() {
-    for record in access_records() {
-        assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record);
-    }
-    assert_eq!(codec::decode_meta(&codec::encode_meta(&meta_with_keys())).unwrap(), meta_with_keys());
-}
-
-fn raised_meta() -> LedgerMeta {
-    LedgerMeta { cluster: ClusterState { level: FeatureLevel::ONE, ..ClusterState::default() }, ..meta() }
-}
-
-fn raise_level() -> AuditBody {
-    let level = FeatureLevel::ONE;
-    let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), ClusterCommand::RaiseLevel { level });
-    AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::LevelRaised { level }) }
 }
 
 /// The stored data other than records.
