@@ -83,7 +83,8 @@ mod tests {
         Request::RecordPayment { payment, order: [order; 16], amount_idr: 2 }
     }
 
-    /// Of the numbers 100 to 109, order 1 holds the first two, and order 2 has reserved two.
+    /// Of the numbers 100 to 109, the first two are issued to order 1, and two are reserved for
+    /// order 2.
     fn restored_with(floor: u64) -> (Ledger, Answer) {
         let place = |order| Request::PlaceOrder { order: [order; 16], account: "a".into(), series: SERIES, quantity: 2 };
         let mut ledger = Ledger::default();

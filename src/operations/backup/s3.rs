@@ -19,9 +19,7 @@ const CREDENTIALS: [&[Key]; 5] = [
 pub(super) fn client(bucket: &str) -> Result<AmazonS3, Failure> {
     let variables = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let builder = configure(variables)?.with_bucket_name(bucket);
-    // This fails only if a provider is already installed.
-    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which S3 does not require")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    crate::transport::security::install_provider();
     builder.build().map_err(|error| {
         let next = "check the AWS_* variables and the machine's CA certificates; see docs/backup.md";
         Failure::new(Code::Configuration, format!("cannot set up S3: {}", super::target::describe(&error)), next)

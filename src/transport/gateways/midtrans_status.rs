@@ -101,9 +101,7 @@ impl StatusClient {
 }
 
 fn builder() -> ClientBuilder {
-    // This fails only if a provider is already installed.
-    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which Midtrans does not require")]
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    crate::transport::security::install_provider();
     Client::builder().no_proxy().redirect(redirect::Policy::none()).pool_idle_timeout(MIDTRANS_IDLE_TIMEOUT)
 }
 

@@ -24,4 +24,5 @@ pub use denials::{Denial, Denials};
 pub use dial::{Connector, Dialer, HandshakeError};
 pub use rights::Rights;
 pub use stream::Stream;
+pub(crate) use tls::install_provider;
 pub use tls::{HttpsCertificate, KeyPair, NodeCertificates, Port, Tls, TlsMode, Validity, read_certificates, trusts};

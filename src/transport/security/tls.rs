@@ -50,6 +50,12 @@ pub(super) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
+/// Makes HTTP clients use the same cryptography.
+pub(crate) fn install_provider() {
+    // This fails only if a provider is already installed.
+    let _ = Arc::unwrap_or_clone(provider()).install_default();
+}
+
 /// Reads every certificate of a PEM file.
 ///
 /// # Errors
