@@ -31,7 +31,7 @@ pub async fn restore(
 ) -> Result<Restored, Failure> {
     let Backup { id, manifest } = source.backup;
     node.check_keys(manifest.key_checks(), &format!("backup {id}"))?;
-    let unread = last_unread_index(source).await?;
+    let unread = last_unread_index(source, observer).await?;
     if let Some(last) = unread {
         let message = format!("{} has records up to log index {last}, which this restore does not read", source.target);
         if !floors.is_empty() {
@@ -52,9 +52,12 @@ pub async fn restore(
 }
 
 /// Returns the target's highest log index, if it lies beyond the chosen backup and archive.
-async fn last_unread_index(source: &Source<'_>) -> Result<Option<u64>, Failure> {
+async fn last_unread_index(source: &Source<'_>, observer: &dyn Observer) -> Result<Option<u64>, Failure> {
     let archived = archive::segments(source.target).await?.iter().map(|segment| segment.last_index).max();
     let backups = catalog::entries(source.target, &catalog::owner(source.target).await?).await?;
+    for failure in backups.iter().filter_map(|(_, backup)| backup.as_ref().err()) {
+        observer.note(&format!("warning: {}; it may have later records, which no floor is checked against", failure.message));
+    }
     let backed_up = backups.into_iter().filter_map(|(_, backup)| Some(backup.ok()?.manifest.state.log_index)).max();
     let read = Some(source.backup.manifest.state.log_index).max(archived.filter(|_| source.with_archive));
     Ok(archived.max(backed_up).filter(|last| Some(*last) > read))

@@ -121,6 +121,9 @@ fn xendit_reports_match_by_order_and_only_invoices_are_recorded() {
          SUCCESS,REFUND,IDR,-20000,{wallet},\"03 Sep 2024, 10:15:09\"\n"
     );
     assert_eq!(counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")), (12, vec![0, 1, 0, 1, 0]));
+    let sums: Value = serde_json::from_slice(&reconcile(&cluster, "xendit", &transactions, "--summary").stdout).unwrap();
+    assert_eq!(sums[3]["gateway_idr"], 20_000, "the refund has its amount");
+    assert_eq!(reconcile(&cluster, "xendit", transactions.replace("-20000", "n/a"), "").status.code(), Some(2));
     assert_eq!(cluster.json(None, &["order", "get", &account])["state"], "awaiting_payment");
     assert_eq!(reconcile(&cluster, "midtrans", &history, "").status.code(), Some(2));
 }

@@ -73,6 +73,9 @@ fn context_replaces_all_flags() {
     fs::write(cluster.path("contexts.toml"), "current = ").unwrap();
     assert_refused(&run(&cluster, &format!("status --admin {admin}")), 9, "contexts.toml");
     assert_ok(&run(&cluster, "version"));
+    fs::remove_file(cluster.path("contexts.toml")).unwrap();
+    std::os::unix::fs::symlink("contexts.toml", cluster.path("contexts.toml")).unwrap();
+    assert_refused(&run(&cluster, &format!("status --admin {admin}")), 9, "cannot read the contexts");
 }
 
 #[test]

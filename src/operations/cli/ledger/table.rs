@@ -178,7 +178,16 @@ impl Table {
     }
 
     pub(super) fn rupiah(&self, column: Column) -> Result<i64, String> {
-        let amount = whole_rupiah(self.text(column)?).filter(|idr| Rupiah::payment(*idr).is_ok());
+        self.amount(column, self.text(column)?)
+    }
+
+    /// Also accepts the minus or the brackets of money that went out.
+    pub(super) fn unsigned_rupiah(&self, column: Column) -> Result<i64, String> {
+        self.amount(column, self.text(column)?.trim_start_matches(['-', '(']).trim_end_matches(')'))
+    }
+
+    fn amount(&self, column: Column, text: &str) -> Result<i64, String> {
+        let amount = whole_rupiah(text).filter(|idr| Rupiah::payment(*idr).is_ok());
         amount.ok_or_else(|| self.bad(column, "must be whole rupiah, such as 20000 or Rp20.000,00"))
     }
 

@@ -17,6 +17,7 @@ use crate::operations::cli::{Global, output};
 use crate::operations::config::input;
 use crate::operations::exit::{Code, Failure};
 
+const FILE_VARIABLE: &str = "STAMPEDE_CONTEXTS_FILE";
 /// The name that selects no context.
 const NONE: &str = "none";
 
@@ -91,13 +92,14 @@ struct Contexts {
 fn file() -> Option<PathBuf> {
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
-    variable("STAMPEDE_CONTEXTS_FILE").or_else(|| Some(folder?.join("stampede/contexts.toml")))
+    variable(FILE_VARIABLE).or_else(|| Some(folder?.join("stampede/contexts.toml")))
 }
 
 impl Contexts {
     fn read() -> Result<Self, Failure> {
         // A service's user may not be allowed into the home folder that it inherits.
-        let Some(file) = file().filter(|file| file.exists()) else { return Ok(Self::default()) };
+        let is_named = std::env::var_os(FILE_VARIABLE).is_some_and(|value| !value.is_empty());
+        let Some(file) = file().filter(|file| is_named || file.exists()) else { return Ok(Self::default()) };
         let unusable = |cause: &dyn std::fmt::Display| {
             let message = format!("cannot read the contexts in {}: {cause}", file.display());
             Failure::new(Code::Configuration, message, "correct or remove that file, or pass --context none")

@@ -111,8 +111,7 @@ impl Statement {
                 // A spreadsheet may have turned it into a number.
                 Source::Xendit => (PaymentId::new(invoice).ok().map(|_| invoice), invoice),
             };
-            // A reversal's amount is not compared, and may be negative.
-            let amount_idr = if !movement.is_payment() { table.rupiah(AMOUNT).unwrap_or(0) } else { table.rupiah(AMOUNT)? };
+            let amount_idr = if movement.is_payment() { table.rupiah(AMOUNT)? } else { table.unsigned_rupiah(AMOUNT)? };
             let key = (!own_id.is_empty()).then(|| key_of(self.source, own_id));
             let attempt = Some(table.text(TRANSACTION_ID)?).filter(|id| self.source == Source::Midtrans && !id.is_empty());
             let transaction = attempt.map(|id| key_of(self.source, id));
