@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use prost::Message;
 
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
-const FILES: [&str; 8] = [
+const FILES: [&str; 9] = [
     "stampede/v1/issuance.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/backup.proto",
     "stampede/admin/v1/keys.proto",
+    "stampede/admin/v1/payments.proto",
     "stampede/admin/v1/support.proto",
     "stampede/raft/v1/raft.proto",
     "stampede/storage/v1/storage.proto",
@@ -44,6 +45,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         told.file.retain(|file| folders.iter().any(|folder| file.name().starts_with(folder)));
         std::fs::write(out.join(name), told.encode_to_vec())?;
     }
-    tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1").compile_fds(descriptors)?;
+    let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1");
+    // These are rare and large, and would otherwise set the size of every reply.
+    for field in ["payment_reversed", "entry_corrected"] {
+        builder = builder.boxed(format!(".stampede.storage.v1.Reply.outcome.{field}"));
+    }
+    builder.compile_fds(descriptors)?;
     Ok(())
 }

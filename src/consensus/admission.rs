@@ -107,6 +107,9 @@ fn is_confirmation(command: &Command) -> bool {
     match command {
         Command::Attributed(attributed) => is_confirmation(&attributed.1),
         Command::RecordPayment { .. }
+        | Command::RecordDetailedPayment { .. }
+        | Command::ReversePayment { .. }
+        | Command::CorrectEntry { .. }
         | Command::SettleRefund { .. }
         | Command::OpenSeries(_)
         | Command::SetPolicy(_)
@@ -117,6 +120,7 @@ fn is_confirmation(command: &Command) -> bool {
         Command::PlaceOrder { .. }
         | Command::CancelOrder { .. }
         | Command::VoidOrder { .. }
+        | Command::VoidForSellerFault { .. }
         | Command::StampDocument { .. } => false,
     }
 }

@@ -171,10 +171,17 @@ impl Caller {
         match (self.role, command) {
             (_, Command::Attributed(_)) => false,
             (Role::Portal, Command::PlaceOrder { account, .. }) => self.sees_account(account),
-            (Role::Gateway, Command::RecordPayment { payment, .. }) => payment.gateway.as_str() == self.name(),
+            (
+                Role::Gateway,
+                Command::RecordPayment { payment, .. }
+                | Command::RecordDetailedPayment { payment, .. }
+                | Command::ReversePayment { payment, .. },
+            ) => payment.gateway.as_str() == self.name(),
             (Role::Portal, Command::CancelOrder { .. } | Command::VoidOrder { .. } | Command::StampDocument { .. })
             | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
             | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
+            | (Role::Clerk, Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. })
+            | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
             | (Role::Operator, Command::OpenSeries(_))
             | (Role::Admin, _) => true,
             _ => false,

@@ -2,7 +2,8 @@
 
 use super::caller::Caller;
 use super::level::FeatureLevel;
-use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Quantity, Rupiah, SeriesCode, SettlementReference};
+use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
+use super::payment::{CorrectionReason, PaymentDetails, ReversalKind, ReversedAmount};
 use super::policy::PolicyTerms;
 use super::series::{KeyCheck, SeriesTerms};
 
@@ -63,9 +64,42 @@ pub enum Command {
     },
     /// A command together with its authenticated caller, whose rights the ledger checks.
     Attributed(Box<(Caller, Self)>),
+    /// `RecordPayment` with details that are not empty. Build it with [`Self::record_payment`].
+    RecordDetailedPayment {
+        payment: PaymentName,
+        order: OrderId,
+        amount: Rupiah,
+        details: Box<PaymentDetails>,
+    },
+    /// Records that money went back to the buyer at the gateway.
+    ReversePayment {
+        payment: PaymentName,
+        reference: SettlementReference,
+        kind: ReversalKind,
+        amount: ReversedAmount,
+    },
+    /// Undoes the payment, or the settlement of its refund, that was recorded at `entry`.
+    CorrectEntry {
+        payment: PaymentName,
+        entry: Place,
+        reason: CorrectionReason,
+    },
+    /// Voids an order at any time after its issue, and owes the whole payment back.
+    VoidForSellerFault {
+        order: OrderId,
+    },
 }
 
 impl Command {
+    /// Returns the command that records a payment. Without details it needs no feature level.
+    #[must_use]
+    pub fn record_payment(payment: PaymentName, order: OrderId, amount: Rupiah, details: PaymentDetails) -> Self {
+        if details == PaymentDetails::default() {
+            return Self::RecordPayment { payment, order, amount };
+        }
+        Self::RecordDetailedPayment { payment, order, amount, details: Box::new(details) }
+    }
+
     /// Names the caller of the command.
     #[must_use]
     pub fn given_by(self, caller: Caller) -> Self {
@@ -89,9 +123,14 @@ impl Command {
         // No wildcard, so that a new command has to declare its level.
         match self {
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
-            Self::RecordRestore { .. } | Self::SkipSerials { .. } | Self::RotateSerialKey { .. } | Self::Attributed(_) => {
-                FeatureLevel::ONE
-            }
+            Self::RecordRestore { .. }
+            | Self::SkipSerials { .. }
+            | Self::RotateSerialKey { .. }
+            | Self::Attributed(_)
+            | Self::RecordDetailedPayment { .. }
+            | Self::ReversePayment { .. }
+            | Self::CorrectEntry { .. }
+            | Self::VoidForSellerFault { .. } => FeatureLevel::ONE,
             Self::OpenSeries(_)
             | Self::PlaceOrder { .. }
             | Self::RecordPayment { .. }

@@ -1,15 +1,15 @@
 //! Result of a command: the reply, and the changes to the ledger.
 
-use super::names::{LedgerTime, Place, Rupiah, SeriesCode, StampNumber};
+use super::names::{LedgerTime, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
-use super::payment::{Payment, PaymentOutcome};
+use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
 use super::policy::Policy;
 use super::refund::Refund;
 use super::series::{SerialGap, Series};
 use super::stamping::Stamping;
 use super::totals::Totals;
 
-/// A record's new value. Storage derives its indexes from these.
+/// A record's new value, or its removal. Storage derives its indexes from these.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
     Series(Series),
@@ -19,6 +19,10 @@ pub enum Change {
     Stamping(Stamping),
     Policy(Policy),
     Totals(Totals),
+    Correction(Box<Correction>),
+    /// Only a correction removes a payment or a refund.
+    PaymentRemoved(PaymentName),
+    RefundRemoved(PaymentName),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,6 +83,8 @@ pub enum Outcome {
     SerialsSkipped(SerialGap),
     SerialKeyRotated,
     Refused(Refusal),
+    PaymentReversed(Box<ReversedPayment>),
+    EntryCorrected(Box<Correction>),
 }
 
 /// Listed in order of precedence: the first that applies is returned.
@@ -101,6 +107,10 @@ pub enum Refusal {
     RefundReused { field: &'static str },
     #[error("the policy version exists with a different {field}")]
     PolicyVersionReused { field: &'static str },
+    #[error("the reversal exists with a different {field}")]
+    ReversalReused { field: &'static str },
+    #[error("the entry was corrected with a different {field}")]
+    CorrectionReused { field: &'static str },
     #[error("the ledger has used this serial key before")]
     SerialKeyReused,
     #[error("the ledger's current serial key is a different one")]
@@ -128,7 +138,7 @@ pub enum Refusal {
     OrderVoided,
     #[error("some of the order's stamps are already used on documents")]
     OrderStamped,
-    #[error("all of the order's stamps are already used on documents")]
+    #[error("all of the order's valid stamps are already used on documents")]
     OrderExhausted,
     #[error("the window for voiding the order has closed")]
     VoidWindowClosed,
@@ -136,6 +146,18 @@ pub enum Refusal {
     RefundAmountWrong,
     #[error("the version must be one higher than that of the policy in force")]
     PolicyVersionSkipped,
+    #[error("no such payment")]
+    PaymentUnknown,
+    #[error("neither the payment nor its settlement was recorded at this position")]
+    EntryUnknown,
+    #[error("the gateway has reversed the payment, so it cannot be corrected")]
+    PaymentReversed,
+    #[error("the payment's refund is settled: correct the settlement first")]
+    RefundSettled,
+    #[error("the payment's reversals would exceed its amount")]
+    ReversalTooLarge,
+    #[error("the payment has too many partial reversals: only the rest can be reversed")]
+    ReversalsFull,
 }
 
 impl Refusal {
@@ -150,6 +172,8 @@ impl Refusal {
             Self::PaymentIdReused { .. } => "PAYMENT_ID_REUSED",
             Self::RefundReused { .. } => "REFUND_REUSED",
             Self::PolicyVersionReused { .. } => "POLICY_VERSION_REUSED",
+            Self::ReversalReused { .. } => "REVERSAL_REUSED",
+            Self::CorrectionReused { .. } => "CORRECTION_REUSED",
             Self::SerialKeyReused => "SERIAL_KEY_REUSED",
             Self::OtherSerialKey => "OTHER_SERIAL_KEY",
             Self::FloorRequired => "FLOOR_REQUIRED",
@@ -166,6 +190,12 @@ impl Refusal {
             Self::VoidWindowClosed => "VOID_WINDOW_CLOSED",
             Self::RefundAmountWrong => "REFUND_AMOUNT_WRONG",
             Self::PolicyVersionSkipped => "POLICY_VERSION_SKIPPED",
+            Self::PaymentUnknown => "PAYMENT_UNKNOWN",
+            Self::EntryUnknown => "ENTRY_UNKNOWN",
+            Self::PaymentReversed => "PAYMENT_REVERSED",
+            Self::RefundSettled => "REFUND_SETTLED",
+            Self::ReversalTooLarge => "REVERSAL_TOO_LARGE",
+            Self::ReversalsFull => "REVERSALS_FULL",
         }
     }
 
@@ -180,6 +210,8 @@ impl Refusal {
             Self::PaymentIdReused { field },
             Self::RefundReused { field },
             Self::PolicyVersionReused { field },
+            Self::ReversalReused { field },
+            Self::CorrectionReused { field },
             Self::SerialKeyReused,
             Self::OtherSerialKey,
             Self::FloorRequired,
@@ -196,6 +228,12 @@ impl Refusal {
             Self::VoidWindowClosed,
             Self::RefundAmountWrong,
             Self::PolicyVersionSkipped,
+            Self::PaymentUnknown,
+            Self::EntryUnknown,
+            Self::PaymentReversed,
+            Self::RefundSettled,
+            Self::ReversalTooLarge,
+            Self::ReversalsFull,
         ];
         all.into_iter().find(|refusal| refusal.reason() == reason)
     }
@@ -206,7 +244,8 @@ impl Refusal {
     /// effect. (A cancelled order is never issued, but gets the same refusal as one that still may
     /// be.)
     ///
-    /// The other refusals are permanent, because a recorded id, use or amount is never undone.
+    /// The other refusals are permanent, because a recorded id, use or amount stays until a clerk
+    /// corrects it or the gateway reverses it.
     #[must_use]
     pub const fn may_pass(self) -> bool {
         match self {
@@ -217,7 +256,10 @@ impl Refusal {
             | Self::RefundUnknown
             | Self::OrderNotIssued
             | Self::VoidWindowClosed
-            | Self::PolicyVersionSkipped => true,
+            | Self::PolicyVersionSkipped
+            | Self::PaymentUnknown
+            | Self::EntryUnknown
+            | Self::RefundSettled => true,
             Self::NotPermitted
             | Self::SeriesReused { .. }
             | Self::OrderIdReused { .. }
@@ -232,7 +274,12 @@ impl Refusal {
             | Self::OrderVoided
             | Self::OrderStamped
             | Self::OrderExhausted
-            | Self::RefundAmountWrong => false,
+            | Self::RefundAmountWrong
+            | Self::ReversalReused { .. }
+            | Self::CorrectionReused { .. }
+            | Self::PaymentReversed
+            | Self::ReversalTooLarge
+            | Self::ReversalsFull => false,
         }
     }
 
@@ -244,7 +291,9 @@ impl Refusal {
             | Self::OrderIdReused { field }
             | Self::PaymentIdReused { field }
             | Self::RefundReused { field }
-            | Self::PolicyVersionReused { field } => Some(field),
+            | Self::PolicyVersionReused { field }
+            | Self::ReversalReused { field }
+            | Self::CorrectionReused { field } => Some(field),
             _ => None,
         }
     }

@@ -15,6 +15,10 @@
 //!   caller chose.
 //! - **payment**: one receipt of money, identified by the gateway and its payment id.
 //! - **refund**: money to be returned for one payment. It is *due* until it is *settled*.
+//! - **fee**: the part of a payment that the buyer paid on top of the price.
+//! - **reversal**: money that went back to the buyer at the gateway. It pays a refund or *revokes*
+//!   unused stamps. What it covers in neither way is *lost*.
+//! - **correction**: an entry that undoes a wrong payment or settlement.
 //! - **stamp**: one serial number. A **stamping** puts it on one document, which the ledger knows
 //!   by its digest.
 //! - **policy**: the share that a voluntary void refunds, and the window in which a void is
@@ -32,9 +36,10 @@
 //! - A serial number only ever belongs to one order, and none in a gap belongs to any.
 //! - capacity = issued + voided + gaps + reserved + free, for every series. Only a gap can leave
 //!   fewer stamps than are reserved.
-//! - received = issued value + held + refund due + refunded, at every log index. A payment has
-//!   either issued stamps or a refund, never both.
-//! - A recorded payment never changes. A refund changes once, when it is settled.
+//! - received + lost = issued value + fees + held + refund due + refunded + reversed, at every log
+//!   index. A payment never has both valid stamps and a refund.
+//! - A recorded payment only gains reversals, and a refund is only paid. Only a correction undoes
+//!   either, and a correction never changes.
 //! - An order makes only these transitions: `AwaitingPayment → Issued | Cancelled | Expired`,
 //!   `Expired → Issued`, `Issued → Voided`.
 //! - A stamp is only ever on one document, and a document has at most one stamp from each order.
@@ -71,8 +76,11 @@ pub use names::{
     AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Percent, Place, Quantity, Rupiah,
     SeriesCode, SettlementReference, StampNumber,
 };
-pub use order::{Issue, Order, OrderState};
-pub use payment::{Payment, PaymentOutcome};
+pub use order::{Issue, Order, OrderState, Revoked};
+pub use payment::{
+    Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind, ReversedAmount,
+    ReversedPayment, Undone,
+};
 pub use policy::{Policy, PolicyTerms};
 pub use refund::{Refund, RefundReason, Settlement};
 pub use series::{KeyCheck, SerialGap, SerialRange, Series};

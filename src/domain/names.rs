@@ -103,6 +103,14 @@ pub struct PaymentName {
     pub payment_id: PaymentId,
 }
 
+impl PaymentName {
+    /// The name of `payment_id` at the same gateway.
+    #[must_use]
+    pub fn with_id(&self, payment_id: PaymentId) -> Self {
+        Self { gateway: self.gateway.clone(), payment_id }
+    }
+}
+
 impl fmt::Display for PaymentName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.gateway, self.payment_id)
@@ -263,6 +271,8 @@ impl Percent {
 pub struct Rupiah(u64);
 
 impl Rupiah {
+    pub const ZERO: Self = Self(0);
+
     #[must_use]
     pub const fn from_idr(idr: u64) -> Self {
         Self(idr)

@@ -15,6 +15,17 @@ pub struct Order {
     pub placed_at: LedgerTime,
     pub expires_at: LedgerTime,
     pub state: OrderState,
+    /// Set once a reversal or a correction of its payment has taken stamps back.
+    pub revoked: Option<Revoked>,
+}
+
+/// The last stamps of an order, which are void because their money is gone. If they are all of its
+/// stamps, the order is voided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Revoked {
+    pub stamps: u32,
+    /// When their number last grew.
+    pub at: LedgerTime,
 }
 
 /// `AwaitingPayment → Issued | Cancelled | Expired`, `Expired → Issued` (late payment, stock left),
@@ -86,6 +97,33 @@ impl Order {
         match self.state {
             OrderState::Issued { stamped, .. } => stamped,
             _ => 0,
+        }
+    }
+
+    #[must_use]
+    pub fn revoked_stamps(&self) -> u32 {
+        self.revoked.map_or(0, |revoked| revoked.stamps)
+    }
+
+    /// Stamps that are issued and not void, whether used or not. They are the first of its range.
+    #[must_use]
+    pub fn valid_stamps(&self) -> u32 {
+        if self.is_issued() { self.quantity.get() - self.revoked_stamps() } else { 0 }
+    }
+
+    /// The price of so many of its stamps.
+    #[must_use]
+    pub fn value_of(&self, stamps: u32) -> Rupiah {
+        Rupiah::from_idr(self.amount.as_idr() / u64::from(self.quantity.get()) * u64::from(stamps))
+    }
+
+    /// When one of its stamps became void, or `None` if it is valid.
+    #[must_use]
+    pub fn voided_at(&self, number: StampNumber) -> Option<LedgerTime> {
+        let first_void = self.issue()?.first.get() + u64::from(self.valid_stamps());
+        match self.state {
+            OrderState::Voided { at, .. } => Some(at),
+            _ => self.revoked.filter(|_| number.get() >= first_void).map(|revoked| revoked.at),
         }
     }
 

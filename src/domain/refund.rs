@@ -11,12 +11,24 @@ pub struct Refund {
     /// Identifies the refund, because a payment has at most one.
     pub payment: PaymentName,
     pub order: OrderId,
+    /// What is due, or what the settlement paid.
     pub amount: Rupiah,
     pub reason: RefundReason,
+    /// The entry that made it due, or due again after a wrong settlement.
     pub due: Place,
     pub due_at: LedgerTime,
     /// None as long as it is due.
     pub settled: Option<Settlement>,
+    /// What partial reversals paid of it before. That is no longer part of `amount`.
+    pub returned: Rupiah,
+}
+
+impl Refund {
+    /// The amount that fell due.
+    #[must_use]
+    pub const fn total(&self) -> Rupiah {
+        self.amount.plus(self.returned)
+    }
 }
 
 /// The payout of a refund.
@@ -40,11 +52,13 @@ pub enum RefundReason {
     NoStock,
     /// The payment issued stamps, and they were voided.
     Void,
+    /// The payment issued stamps, and the seller voided them for its own fault.
+    SellerFault,
 }
 
 impl RefundReason {
     /// In the order of the variants.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::OrderUnknown,
         Self::OrderCancelled,
         Self::OrderVoided,
@@ -52,6 +66,7 @@ impl RefundReason {
         Self::WrongAmount,
         Self::NoStock,
         Self::Void,
+        Self::SellerFault,
     ];
 
     /// Stable: a label of metrics, and `REFUND_REASON_` of the wire.
@@ -65,6 +80,7 @@ impl RefundReason {
             Self::WrongAmount => "wrong_amount",
             Self::NoStock => "no_stock",
             Self::Void => "void",
+            Self::SellerFault => "seller_fault",
         }
     }
 

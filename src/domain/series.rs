@@ -127,9 +127,9 @@ impl Series {
     }
 
     /// The stamps of an order are void. They are not free again: their numbers were seen.
-    pub(super) fn void(&mut self, quantity: Quantity) {
-        self.issued -= u64::from(quantity.get());
-        self.voided += u64::from(quantity.get());
+    pub(super) fn void(&mut self, stamps: u32) {
+        self.issued -= u64::from(stamps);
+        self.voided += u64::from(stamps);
     }
 }
 

@@ -1,11 +1,12 @@
 //! Running totals of the ledger, so that money and stamps can be checked at every log index.
 //!
-//! Money is kept as cumulative sums that only grow, and a current balance is the difference of two
-//! of them. A sum saturates rather than overflows ([`Rupiah`]), identically on all nodes.
+//! Each sum of money is that of the records which the ledger has now, so a correction takes back
+//! what the wrong entry added. A sum saturates rather than overflows ([`Rupiah`]), identically on
+//! all nodes.
 
 use super::names::{LedgerTime, Rupiah};
 use super::order::{Order, OrderState};
-use super::payment::{Payment, PaymentOutcome};
+use super::payment::{Balance, Payment, PaymentOutcome};
 use super::refund::Refund;
 use super::serial_keys::KeyRotation;
 
@@ -16,20 +17,21 @@ pub struct Totals {
     pub orders_cancelled: u64,
     pub orders_expired: u64,
     pub orders_voided: u64,
-    /// Stamps of issued orders.
+    /// Stamps that are issued and not void.
     pub serials_issued: u64,
-    /// Stamps of voided orders.
+    /// Stamps that were issued and are void.
     pub serials_voided: u64,
     /// Stamps on documents.
     pub stampings: u64,
     pub payments: PaymentCounts,
-    /// Refunds that ever fell due.
+    /// Refunds that are due, plus `refunds_settled`.
     pub refunds: u64,
+    /// Settlements, including those that were corrected.
     pub refunds_settled: u64,
     pub received: Rupiah,
     /// The value of all orders ever issued.
     pub issued_ever: Rupiah,
-    /// The value of all voided orders.
+    /// The value of all void stamps.
     pub voided_value: Rupiah,
     /// The part of the voided value that was not refunded.
     pub held: Rupiah,
@@ -44,10 +46,16 @@ pub struct Totals {
     pub restored_at_index: u64,
     /// Oldest first. Every node holds each key, so [`crate::limits::SERIAL_KEYS_MAX`] bounds them.
     pub key_rotations: Vec<KeyRotation>,
+    /// These three are sums of the payments' [`Balance`]. `lost` includes corrected payments.
+    pub fees: Rupiah,
+    pub reversed: Rupiah,
+    pub lost: Rupiah,
+    pub reversals: u64,
+    pub corrections: u64,
 }
 
 /// Recorded payments by what became of them. All but the applied ones fell due, whether they are
-/// paid back by now or not.
+/// paid back or corrected by now or not.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PaymentCounts {
     pub applied: u64,
@@ -87,7 +95,7 @@ impl Totals {
         self.restored_at_index > 0
     }
 
-    /// Value of the orders that are issued now.
+    /// Value of the stamps that are issued and not void.
     #[must_use]
     pub const fn issued_value(&self) -> Rupiah {
         self.issued_ever.minus(self.voided_value)
@@ -111,25 +119,38 @@ impl Totals {
             *self.orders_in(before) -= 1;
         }
         *self.orders_in(&after.state) += 1;
-        let stamps = u64::from(after.quantity.get());
         match after.state {
             OrderState::Issued { .. } => {
-                self.serials_issued += stamps;
+                self.serials_issued += u64::from(after.quantity.get());
                 self.issued_ever = self.issued_ever.plus(after.amount);
             }
-            OrderState::Voided { .. } => {
-                self.serials_issued -= stamps;
-                self.serials_voided += stamps;
-                self.voided_value = self.voided_value.plus(after.amount);
-            }
+            OrderState::Voided { .. } => self.count_void_stamps(after, after.quantity.get() - after.revoked_stamps()),
             OrderState::AwaitingPayment | OrderState::Cancelled { .. } | OrderState::Expired { .. } => {}
         }
+    }
+
+    /// Counts stamps of `order` that became void.
+    pub(super) fn count_void_stamps(&mut self, order: &Order, stamps: u32) {
+        self.serials_issued -= u64::from(stamps);
+        self.serials_voided += u64::from(stamps);
+        self.voided_value = self.voided_value.plus(order.value_of(stamps));
+    }
+
+    /// Replaces what one payment contributes to the sums.
+    pub(super) const fn count_balance(&mut self, before: Balance, after: Balance) {
+        self.reversed = self.reversed.minus(before.reversed).plus(after.reversed);
+        self.fees = self.fees.minus(before.fees).plus(after.fees);
+        self.held = self.held.minus(before.held).plus(after.held);
+        self.lost = self.lost.minus(before.lost).plus(after.lost);
     }
 
     /// Counts a payment that is new.
     pub fn count_payment(&mut self, payment: &Payment) {
         self.received = self.received.plus(payment.amount);
         *self.payments.with(&payment.outcome) += 1;
+        if let PaymentOutcome::Applied(_) = payment.outcome {
+            self.fees = self.fees.plus(payment.fee);
+        }
     }
 
     /// Counts a refund that fell due.

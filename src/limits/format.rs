@@ -56,3 +56,9 @@ pub const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
 pub const REQUEST_CHARS_MAX: usize = 64;
 /// API keys, and revoked certificates, each. They are part of the metadata that every apply writes.
 pub const API_KEYS_MAX: usize = 256;
+/// Further ids in one report of a payment. A Xendit notification has at most two.
+pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
+/// Partial reversals of one payment. One more is accepted if it returns all that is left.
+pub const PARTIAL_REVERSALS_MAX: usize = 16;
+/// Bytes in the reason for a correction: a sentence or two.
+pub const CORRECTION_REASON_BYTES_MAX: usize = 200;

@@ -213,6 +213,15 @@ pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
 /// silently drop a connection that is idle for minutes.
 pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The default of the largest fee that is believed without Midtrans' confirmation, in rupiah. It is
+/// below the price of a stamp, and above the flat fees of banks and shops.
+pub const UNCONFIRMED_FEE_IDR_DEFAULT: u64 = 7_500;
+/// How long before an unpaid order's expiry Midtrans is asked about it, at most.
+pub const MIDTRANS_POLL_LEAD_MS: u64 = 60_000;
+/// Time between two searches for orders that are about to expire.
+pub const MIDTRANS_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The highest configurable rate of those questions, per second.
+pub const MIDTRANS_POLLS_PER_SECOND_MAX: u64 = 100;
 /// Notifications in flight to the ledger, which is far more than gateways send at a time. Further
 /// ones are shed and retried by the gateway.
 pub const WEBHOOKS_IN_FLIGHT_MAX: usize = 512;

@@ -55,6 +55,8 @@ mod tests {
             midtrans_status_url: String::new(),
             midtrans_ca_file: None,
             midtrans_status_address: String::new(),
+            midtrans_fee_max_idr: 0,
+            midtrans_polls_per_second: 0,
             xendit_tokens_file: None,
             tls: true,
             tls_dir: None,

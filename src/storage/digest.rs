@@ -1,9 +1,9 @@
 //! State digest: an incrementally maintained hash of the ledger's contents.
 //!
 //! The digest is the sum, in four wrapping 64-bit lanes, of the BLAKE3 hash of every record in the
-//! totals, series, orders, payments, refunds, stampings and policies tables. Each hash covers the
-//! stored key, which starts with the table's tag, and the stored value. The audit trail counts as
-//! one record: its head, which commits to all the others.
+//! totals, series, orders, payments, refunds, stampings, policies and corrections tables. Each hash
+//! covers the stored key, which starts with the table's tag, and the stored value. The audit trail
+//! counts as one record: its head, which commits to all the others.
 //!
 //! A sum supports removal as well as insertion. An entry therefore costs two hashes per changed
 //! record, whatever the size of the ledger, and the order of writes does not matter. The digest is
@@ -19,7 +19,10 @@
 //! - forgery. An attacker who can choose records can make their hashes sum to any value, so
 //!   authenticity depends on protecting the disk and the peer connections.
 
-use super::codec::{encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping, encode_totals};
+use super::codec::{
+    encode_correction, encode_order, encode_payment, encode_policy, encode_refund, encode_series, encode_stamping,
+    encode_totals,
+};
 use super::{AuditHash, StateDigest, keys};
 use crate::domain::Change;
 
@@ -27,6 +30,7 @@ use crate::domain::Change;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EncodedRecord {
     pub key: Vec<u8>,
+    /// Empty if the record is removed. No record has an empty encoding.
     pub value: Vec<u8>,
 }
 
@@ -43,6 +47,11 @@ impl EncodedRecord {
             }
             Change::Policy(policy) => Self { key: keys::policy(policy.terms.version()), value: encode_policy(policy) },
             Change::Totals(totals) => Self { key: keys::TOTALS.to_vec(), value: encode_totals(totals) },
+            Change::Correction(correction) => {
+                Self { key: keys::correction(correction.entry), value: encode_correction(correction) }
+            }
+            Change::PaymentRemoved(name) => Self { key: keys::payment(name), value: Vec::new() },
+            Change::RefundRemoved(name) => Self { key: keys::refund(name), value: Vec::new() },
         }
     }
 }
@@ -69,12 +78,15 @@ impl StateDigest {
         }
     }
 
-    /// Replaces the value at `key`. `old` is `None` for a new record.
+    /// Replaces the value at `key`. `old` is `None` for a new record, and `new` is empty for a
+    /// removed one.
     pub fn replace(&mut self, key: &[u8], old: Option<&[u8]>, new: &[u8]) {
         if let Some(old) = old {
             self.remove(key, old);
         }
-        self.add(key, new);
+        if !new.is_empty() {
+            self.add(key, new);
+        }
     }
 
     /// Replaces the audit head. The genesis hash means no records, and adds nothing to the digest.

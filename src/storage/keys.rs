@@ -24,6 +24,8 @@
 //!         0a log index(8) offset(4)     RefundRecord key: index of refunds due, by age
 //!         0b code(3) number(8)          document(32): index of stamped documents
 //!         0c log index(8)               AuditRecord
+//!         0d log index(8) offset(4)     CorrectionRecord
+//!         0e gateway 2f alias           payment id: index of payment aliases
 //! ```
 
 use super::StorageError;
@@ -34,8 +36,8 @@ pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
 
-/// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, and `Audit`
-/// through its head. The other tables, except `Meta`, are indexes derived from those.
+/// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
+/// and `Audit` through its head. The other tables, except `Meta`, are indexes derived from those.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -52,6 +54,8 @@ pub enum Table {
     RefundsDue = 10,
     Documents = 11,
     Audit = 12,
+    Corrections = 13,
+    Aliases = 14,
 }
 
 impl Table {
@@ -132,6 +136,23 @@ pub fn decode_payment_id(key: &[u8]) -> Result<PaymentId, StorageError> {
 #[must_use]
 pub fn refund(payment: &PaymentName) -> Vec<u8> {
     payment_key_in(Table::Refunds, payment)
+}
+
+#[must_use]
+pub fn alias(alias: &PaymentName) -> Vec<u8> {
+    payment_key_in(Table::Aliases, alias)
+}
+
+/// # Errors
+/// [`StorageError::Corrupt`] if `value` is not a value of the alias index.
+pub fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
+    PaymentId::new(&String::from_utf8_lossy(value))
+        .map_err(|error| corrupt("alias index", format_args!("a payment id {error}")))
+}
+
+#[must_use]
+pub fn correction(entry: Place) -> Vec<u8> {
+    tagged(Table::Corrections, &[&entry.log_index.to_be_bytes(), &entry.offset.to_be_bytes()])
 }
 
 fn payment_key_in(table: Table, name: &PaymentName) -> Vec<u8> {

@@ -12,9 +12,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
+use crate::domain::payment::ids;
 use crate::domain::serial_code::{self, Forged};
 use crate::domain::{
-    Caller, DocumentDigest, LedgerView, OrderState, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys,
+    Caller, DocumentDigest, LedgerView, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys,
 };
 use crate::limits;
 use crate::proto::v1;
@@ -94,7 +95,7 @@ impl<N: LedgerNode> Issuance<N> {
             response.order_id = order.id.to_string();
         }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));
-        if let OrderState::Voided { at, .. } = order.state {
+        if let Some(at) = order.voided_at(number) {
             response.set_status(v1::SerialStatus::Voided);
             response.voided_at_ms = wire::ms(at.0);
         } else if let Some(stamping) = stamping {
@@ -111,7 +112,7 @@ impl<N: LedgerNode> Issuance<N> {
 /// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
 /// orders.
 fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
-    let Some(payment) = view.payment(name)? else { return Ok(None) };
+    let Some(payment) = ids::find(view, name)? else { return Ok(None) };
     let is_visible = match caller {
         Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
         Some(caller) if caller.role == Role::Portal => {
@@ -259,7 +260,11 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let name = validate::payment_name(&request.gateway, &request.payment_id).map_err(Failure::from)?;
                 let consistency = validate::consistency(request.consistency).map_err(Failure::from)?;
                 let asked = name.clone();
-                let look_up = move |view: &N::View| Ok((visible_payment(view, &asked, rights.caller())?, view.refund(&asked)?));
+                let look_up = move |view: &N::View| {
+                    let payment = visible_payment(view, &asked, rights.caller())?;
+                    let refund = payment.as_ref().map_or(Ok(None), |payment| view.refund(&payment.name))?;
+                    Ok((payment, refund))
+                };
                 let (mark, (payment, refund)) = self.handler.read(consistency, within, look_up).await?;
                 let Some(payment) = payment else {
                     let message = format!("no payment {name} as of index {}", mark.read_index);

@@ -201,6 +201,11 @@ methods! {
         get_upgrade_status "GetUpgradeStatus" "unary";
         finalize_upgrade "FinalizeUpgrade" "unary";
     }
+    "stampede.admin.v1.PaymentService" {
+        reverse_payment "ReversePayment" "unary";
+        correct_entry "CorrectEntry" "unary";
+        void_for_seller_fault "VoidForSellerFault" "unary";
+    }
     "stampede.admin.v1.KeyService" {
         create_key "CreateKey" "unary";
         list_keys "ListKeys" "unary";

@@ -22,6 +22,7 @@ use crate::proto::admin::admin_service_server::AdminServiceServer;
 use crate::proto::admin::backup_service_server::BackupServiceServer;
 use crate::proto::admin::key_service_server::KeyServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
+use crate::proto::admin::payment_service_server::PaymentServiceServer;
 use crate::proto::admin::support_service_server::SupportServiceServer;
 use crate::proto::raft::peer_service_server::PeerServiceServer;
 use crate::proto::v1::issuance_service_server::IssuanceServiceServer;
@@ -114,7 +115,8 @@ pub async fn serve_client<N: LedgerNode>(
     Ok(())
 }
 
-/// Serves the admin port: administration, members, keys, support, backups, health and reflection.
+/// Serves the admin port: administration, members, keys, payments, support, backups, health and
+/// reflection.
 ///
 /// # Errors
 /// The listener failed.
@@ -128,9 +130,11 @@ pub async fn serve_admin(
     let backups = BackupServiceServer::new(admin.backups()).max_decoding_message_size(limits::CALL_BYTES_MAX);
     let members = MemberServiceServer::new(admin.members()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let keys = KeyServiceServer::new(admin.keys()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let payments = PaymentServiceServer::new(admin.payments()).max_decoding_message_size(limits::CALL_BYTES_MAX);
     let service = AdminServiceServer::new(admin).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let (health, others) = health_and_reflection(proto::OPERATOR_DESCRIPTORS)?;
-    let routes = others.add_service(service).add_service(members).add_service(keys).add_service(support).add_service(backups);
+    let routes = others.add_service(service).add_service(members).add_service(keys).add_service(payments);
+    let routes = routes.add_service(support).add_service(backups);
     #[cfg(feature = "drill-controls")]
     let routes = routes.add_service(super::admin::drill::service());
     let served = serve(listener.into(), public_settings(), routes, signals.stop.clone());

@@ -7,11 +7,14 @@
 
 mod attributed;
 mod cancel_order;
+mod correct_entry;
 mod expire_orders;
 mod open_series;
+mod paid_records;
 mod place_order;
 mod record_payment;
 mod record_restore;
+mod reverse_payment;
 mod rotate_serial_key;
 mod set_policy;
 mod settle_refund;
@@ -23,8 +26,10 @@ use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
 use super::ledger::LedgerView;
 use super::level::FeatureLevel;
-use super::names::{LedgerTime, Place, SeriesCode};
+use super::names::{LedgerTime, PaymentName, Place, SeriesCode};
+use super::payment::{Payment, PaymentDetails, ids};
 use super::policy::PolicyTerms;
+use super::refund::RefundReason;
 use super::series::Series;
 use super::totals::Totals;
 
@@ -59,9 +64,19 @@ pub fn apply_at_level<V: LedgerView>(
         Command::PlaceOrder { order, account, series, quantity } => {
             place_order::decide(view, step, *order, account, *series, *quantity)
         }
-        Command::RecordPayment { payment, order, amount } => record_payment::decide(view, step, payment, *order, *amount),
+        Command::RecordPayment { payment, order, amount } => {
+            record_payment::decide(view, step, payment, *order, *amount, &PaymentDetails::default())
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            record_payment::decide(view, step, payment, *order, *amount, details)
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => {
+            reverse_payment::decide(view, step, payment, reference, *kind, *amount)
+        }
+        Command::CorrectEntry { payment, entry, reason } => correct_entry::decide(view, step, payment, *entry, reason),
         Command::CancelOrder { order } => cancel_order::decide(view, step, *order),
-        Command::VoidOrder { order } => void_order::decide(view, step, *order),
+        Command::VoidOrder { order } => void_order::decide(view, step, *order, RefundReason::Void),
+        Command::VoidForSellerFault { order } => void_order::decide(view, step, *order, RefundReason::SellerFault),
         Command::StampDocument { order, document } => stamp_document::decide(view, step, *order, *document),
         Command::SettleRefund { payment, amount, reference } => settle_refund::decide(view, step, payment, *amount, reference),
         Command::SetPolicy(terms) => set_policy::decide(view, step, *terms),
@@ -102,6 +117,11 @@ struct Step {
 /// Returns the request's name for the first field that differs from the existing record.
 fn first_unequal<const N: usize>(fields: [(&'static str, bool); N]) -> Option<&'static str> {
     fields.into_iter().find_map(|(field, is_same)| (!is_same).then_some(field))
+}
+
+/// Returns the payment that `name` means by the rules of this step.
+fn find_payment<V: LedgerView>(view: &V, step: Step, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
+    if step.level >= FeatureLevel::ONE { ids::find(view, name) } else { view.payment(name) }
 }
 
 /// The series of an order.

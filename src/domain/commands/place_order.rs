@@ -39,6 +39,7 @@ pub(super) fn decide<V: LedgerView>(
         placed_at: step.now,
         expires_at: series.expiry(step.now),
         state: OrderState::AwaitingPayment,
+        revoked: None,
     };
     let mut totals = view.totals()?;
     totals.count_order(None, &order);

@@ -1,15 +1,15 @@
 //! `RecordPayment`: records received money. The order's stamps are issued in the same step, so
 //! *paid but not issued* is not a state. A payment that cannot issue stamps becomes a refund due in
-//! full, and the reason is recorded with it.
+//! full, with its fee, and the reason is recorded with it.
 //!
 //! An unpaid order past its expiry stays payable until `ExpireOrders` releases its reservation.
 
-use super::{Step, first_unequal, series_of_order};
+use super::{Step, find_payment, first_unequal, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
-use crate::domain::names::{OrderId, PaymentName, Rupiah};
+use crate::domain::names::{OrderId, PaymentId, PaymentName, Rupiah};
 use crate::domain::order::{Issue, Order, OrderState};
-use crate::domain::payment::{Payment, PaymentOutcome};
+use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome, ids};
 use crate::domain::refund::{Refund, RefundReason};
 use crate::domain::series::Series;
 
@@ -19,9 +19,10 @@ pub(super) fn decide<V: LedgerView>(
     name: &PaymentName,
     order: OrderId,
     amount: Rupiah,
+    details: &PaymentDetails,
 ) -> Result<Decision, V::Error> {
-    if let Some(recorded) = view.payment(name)? {
-        return Ok(match first_difference(&recorded, order, amount) {
+    if let Some(recorded) = find_recorded(view, step, name, order, details)? {
+        return Ok(match first_difference(&recorded, order, amount, details.fee) {
             Some(field) => Decision::refused(step.place, Refusal::PaymentIdReused { field }),
             None => Decision::replayed(recorded.recorded, Outcome::PaymentRecorded(recorded.outcome)),
         });
@@ -34,9 +35,11 @@ pub(super) fn decide<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(4);
-    let outcome = match classify(view, order, amount)? {
+    let mut fee = details.fee;
+    let outcome = match classify(view, order, amount, fee)? {
         Verdict::RefundDue(reason) => reason,
         Verdict::Issue { mut order, mut series } => {
+            fee = amount.minus(order.amount);
             let serials = series.issue(order.quantity);
             let issue = Issue { first: serials.first, paid_by: name.clone(), place: step.place, at: step.now };
             let issued = OrderState::Issued { issue, stamped: 0 };
@@ -46,17 +49,64 @@ pub(super) fn decide<V: LedgerView>(
             PaymentOutcome::Applied(serials)
         }
     };
-    let payment =
-        Payment { name: name.clone(), order, amount, outcome: outcome.clone(), recorded: step.place, recorded_at: step.now };
+    let payment = Payment {
+        name: name.clone(),
+        order,
+        amount,
+        outcome: outcome.clone(),
+        recorded: step.place,
+        recorded_at: step.now,
+        fee,
+        aliases: unused_ids(view, name, details)?,
+        reversals: Vec::new(),
+        lost: Rupiah::ZERO,
+    };
     totals.count_payment(&payment);
     if let Some(reason) = RefundReason::of(&payment.outcome) {
         let (due, due_at) = (step.place, step.now);
-        let refund = Refund { payment: name.clone(), order, amount, reason, due, due_at, settled: None };
+        let refund =
+            Refund { payment: name.clone(), order, amount, reason, due, due_at, settled: None, returned: Rupiah::ZERO };
         totals.count_refund(&refund);
         changes.push(Change::Refund(refund));
     }
     changes.extend([Change::Payment(payment), Change::Totals(totals)]);
     Ok(Decision::done(step.place, Outcome::PaymentRecorded(outcome), changes))
+}
+
+/// Returns the payment that this request reports again, perhaps under another id.
+fn find_recorded<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    order: OrderId,
+    details: &PaymentDetails,
+) -> Result<Option<Payment>, V::Error> {
+    if let Some(recorded) = find_payment(view, step, name)? {
+        return Ok(Some(recorded));
+    }
+    if let Some(id) = &details.exclusive_id
+        && let Some(recorded) = ids::find(view, &name.with_id(id.clone()))?
+    {
+        return Ok(Some(recorded));
+    }
+    // Two payments may share such an id, so it counts only as the name of a payment of this order.
+    for id in &details.other_ids {
+        if let Some(recorded) = ids::recorded_as(view, &name.with_id(id.clone()))?.filter(|recorded| recorded.order == order) {
+            return Ok(Some(recorded));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the ids in `details` that do not name a payment yet.
+fn unused_ids<V: LedgerView>(view: &V, name: &PaymentName, details: &PaymentDetails) -> Result<Vec<PaymentId>, V::Error> {
+    let mut unused = Vec::new();
+    for id in details.exclusive_id.iter().chain(&details.other_ids) {
+        if *id != name.payment_id && !unused.contains(id) && ids::find(view, &name.with_id(id.clone()))?.is_none() {
+            unused.push(id.clone());
+        }
+    }
+    Ok(unused)
 }
 
 #[expect(clippy::large_enum_variant, reason = "lives for one call; a box would cost every issue an allocation")]
@@ -70,7 +120,7 @@ enum Verdict {
 }
 
 /// The reasons in the order of [`PaymentOutcome`]: the first that applies is recorded.
-fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<Verdict, V::Error> {
+fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah, fee: Rupiah) -> Result<Verdict, V::Error> {
     let Some(order) = view.order(order)? else {
         return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
     };
@@ -81,8 +131,8 @@ fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<V
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
     // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is
-    // refunded.
-    if amount != order.amount {
+    // refunded. A seller may list a fee without adding it to the price.
+    if amount.minus(fee) != order.amount && amount != order.amount {
         return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
     }
     let mut series = series_of_order(view, order.series)?;
@@ -99,6 +149,14 @@ fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah) -> Result<V
     Ok(Verdict::Issue { order, series })
 }
 
-fn first_difference(recorded: &Payment, order: OrderId, amount: Rupiah) -> Option<&'static str> {
-    first_unequal([("order_id", recorded.order == order), ("amount_idr", recorded.amount == amount)])
+/// A report that states no fee may give the amount with the fee, as a statement does, or without
+/// it, as a clerk does.
+fn first_difference(recorded: &Payment, order: OrderId, amount: Rupiah, fee: Rupiah) -> Option<&'static str> {
+    let is_fee_unstated = recorded.fee.min(fee) == Rupiah::ZERO;
+    let is_same_price = recorded.amount.minus(recorded.fee) == amount.minus(fee);
+    first_unequal([
+        ("order_id", recorded.order == order),
+        ("amount_idr", recorded.amount == amount || (is_fee_unstated && is_same_price)),
+        ("fee_idr", recorded.fee == fee || is_fee_unstated),
+    ])
 }

@@ -15,6 +15,7 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, document:
         let outcome = Outcome::DocumentStamped { series: there.series, number: there.number };
         return Ok(Decision::replayed(there.place, outcome));
     }
+    let valid = order.valid_stamps();
     let (first, stamped) = match &mut order.state {
         OrderState::Issued { issue, stamped } => (issue.first, stamped),
         OrderState::Voided { .. } => return refused(Refusal::OrderVoided),
@@ -22,7 +23,7 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, document:
             return refused(Refusal::OrderNotIssued);
         }
     };
-    if *stamped >= order.quantity.get() {
+    if *stamped >= valid {
         return refused(Refusal::OrderExhausted);
     }
 

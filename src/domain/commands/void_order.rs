@@ -1,22 +1,34 @@
-//! `VoidOrder`: returns a whole issued order, before any of its stamps is used and within the
-//! policy's window. The share that the policy refunds becomes a refund due, and the rest is held.
-//! The serial numbers are void permanently.
+//! `VoidOrder` and `VoidForSellerFault`: return a whole issued order, before any of its stamps is
+//! used. The serial numbers are void permanently.
+//!
+//! A buyer's void must be within the policy's window. It owes the policy's share of the price, and
+//! the rest is held. A void for the seller's fault has no window, and owes the whole payment with
+//! its fee. What the gateway has already returned is not owed again.
 
 use super::{Step, policy_in_force, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
-use crate::domain::names::OrderId;
-use crate::domain::order::{Issue, OrderState};
+use crate::domain::names::{OrderId, Rupiah};
+use crate::domain::order::{Issue, Order, OrderState};
+use crate::domain::payment::{Balance, Payment, PaymentOutcome};
 use crate::domain::refund::{Refund, RefundReason};
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId) -> Result<Decision, V::Error> {
+/// `reason` is [`RefundReason::Void`] or [`RefundReason::SellerFault`].
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: RefundReason) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let Some(mut order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
     let (issue, stamped) = match &order.state {
         OrderState::Issued { issue, stamped } => (issue.clone(), *stamped),
-        // Only a void leads to this state, and it has no body that could differ.
+        OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => return refused(Refusal::OrderVoided),
         OrderState::Voided { issue, place, .. } => {
-            return Ok(Decision::replayed(*place, Outcome::OrderVoided { refund: refund_of(view, issue)?.amount }));
+            // Only a buyer's void can owe nothing.
+            let refund = view.refund(&issue.paid_by)?;
+            let (voided_for, refund) =
+                refund.map_or((RefundReason::Void, Rupiah::ZERO), |refund| (refund.reason, refund.total()));
+            if voided_for != reason {
+                return refused(Refusal::OrderVoided);
+            }
+            return Ok(Decision::replayed(*place, Outcome::OrderVoided { refund }));
         }
         OrderState::AwaitingPayment | OrderState::Cancelled { .. } | OrderState::Expired { .. } => {
             return refused(Refusal::OrderNotIssued);
@@ -27,31 +39,48 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId) -> Result
     }
     let mut totals = view.totals()?;
     let policy = policy_in_force(view, &totals)?;
-    if !policy.allows_void(issue.at, step.now) {
+    if reason == RefundReason::Void && !policy.allows_void(issue.at, step.now) {
         return refused(Refusal::VoidWindowClosed);
     }
 
+    let payment = payment_of(view, &order, &issue)?;
+    let before = Balance::of(&payment, order.value_of(order.valid_stamps()), None);
+    let share = if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
+    let amount = share.minus(payment.withdrawn());
+    let (due, due_at, returned) = (step.place, step.now, Rupiah::ZERO);
+    let refund = Refund { payment: issue.paid_by.clone(), order: id, amount, reason, due, due_at, settled: None, returned };
+    let after = Balance::of(&payment, Rupiah::ZERO, Some(&refund));
+    totals.count_balance(before, after);
+
     let mut series = series_of_order(view, order.series)?;
-    series.void(order.quantity);
-    let refund = Refund {
-        payment: issue.paid_by.clone(),
-        order: id,
-        amount: policy.refund_of(order.amount),
-        reason: RefundReason::Void,
-        due: step.place,
-        due_at: step.now,
-        settled: None,
-    };
-    let voided = OrderState::Voided { issue, place: step.place, at: step.now };
-    let before = std::mem::replace(&mut order.state, voided);
-    totals.count_order(Some(&before), &order);
-    totals.count_refund(&refund);
-    totals.held = totals.held.plus(order.amount.minus(refund.amount));
-    let outcome = Outcome::OrderVoided { refund: refund.amount };
-    let changes = vec![Change::Series(series), Change::Order(order), Change::Refund(refund), Change::Totals(totals)];
-    Ok(Decision::done(step.place, outcome, changes))
+    series.void(order.valid_stamps());
+    let issued = std::mem::replace(&mut order.state, OrderState::Voided { issue, place: step.place, at: step.now });
+    totals.count_order(Some(&issued), &order);
+    let mut changes = vec![Change::Series(series), Change::Order(order)];
+    if after.lost != payment.lost {
+        changes.push(Change::Payment(Payment { lost: after.lost, ..payment }));
+    }
+    if amount > Rupiah::ZERO {
+        totals.count_refund(&refund);
+        changes.push(Change::Refund(refund));
+    }
+    changes.push(Change::Totals(totals));
+    Ok(Decision::done(step.place, Outcome::OrderVoided { refund: amount }, changes))
 }
 
-fn refund_of<V: LedgerView>(view: &V, issue: &Issue) -> Result<Refund, V::Error> {
-    Ok(view.refund(&issue.paid_by)?.expect("a void makes the refund of its payment, and no refund is ever removed"))
+/// Returns the payment that issued `order`. If its record is missing, the order's own facts stand in
+/// for it: the invariants report that, whereas a panic here would stop every node.
+fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<Payment, V::Error> {
+    Ok(view.payment(&issue.paid_by)?.unwrap_or_else(|| Payment {
+        name: issue.paid_by.clone(),
+        order: order.id,
+        amount: order.amount,
+        outcome: PaymentOutcome::Applied(order.serials().expect("the order is issued")),
+        recorded: issue.place,
+        recorded_at: issue.at,
+        fee: Rupiah::ZERO,
+        aliases: Vec::new(),
+        reversals: Vec::new(),
+        lost: Rupiah::ZERO,
+    }))
 }

@@ -12,6 +12,7 @@
 mod money;
 mod payments;
 mod refunds;
+mod reversals;
 mod serials;
 mod stampings;
 mod stock;
@@ -22,6 +23,7 @@ mod transitions;
 pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
 pub use payments::payment_never_changed;
 pub use refunds::{issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive, refund_only_settled};
+pub use reversals::reversals_and_corrections_add_up;
 pub use serials::{no_serial_twice, serials_within_their_series};
 pub use stampings::{stamping_never_changed, stampings_are_consistent};
 pub use stock::stock_adds_up;
@@ -45,9 +47,19 @@ pub enum Violation {
     #[error("series {series}: {what} is stored as {kept}, but its orders add up to {counted}")]
     StockUnaccounted { series: SeriesCode, what: &'static str, kept: u64, counted: u64 },
     #[error(
-        "Rp{received} received, but Rp{issued_value} issued, Rp{held} held, Rp{refund_due} refund due and Rp{refunded} refunded"
+        "Rp{received} received and Rp{lost} lost, but Rp{issued_value} issued, Rp{fees} in fees, Rp{held} held, Rp{refund_due} \
+         refund due, Rp{refunded} refunded and Rp{reversed} reversed"
     )]
-    MoneyUnaccounted { received: u128, issued_value: u128, held: u128, refund_due: u128, refunded: u128 },
+    MoneyUnaccounted {
+        received: u128,
+        issued_value: u128,
+        held: u128,
+        refund_due: u128,
+        refunded: u128,
+        fees: u128,
+        reversed: u128,
+        lost: u128,
+    },
     #[error("order {order} is issued without an applied payment")]
     IssuedWithoutPayment { order: OrderId },
     #[error("payment {payment} is applied, but order {order} is not issued for it")]
@@ -85,6 +97,7 @@ pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
         each_order_is_priced_and_paid_exactly(ledger),
         each_payment_counts_once(ledger),
         issued_or_refunded_never_both(ledger),
+        reversals_and_corrections_add_up(ledger),
         policy_versions_are_consecutive(ledger),
         stampings_are_consistent(ledger),
         totals_match_records(ledger),

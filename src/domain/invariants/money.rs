@@ -1,51 +1,84 @@
-//! Money invariants: received = issued value + held + refund due + refunded, and a payment pays for
-//! at most one order, once.
+//! Money invariants: received + lost = issued value + fees + held + refund due + refunded +
+//! reversed, and a payment pays for at most one order, once.
 
 use std::collections::BTreeMap;
 
 use super::Violation;
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::names::{OrderId, PaymentName, Rupiah};
-use crate::domain::payment::PaymentOutcome;
+use crate::domain::order::Order;
+use crate::domain::payment::{Payment, PaymentOutcome, Undone};
 
-/// Sums the money received from the payments, the issued and held value from the orders, and the
-/// money due and refunded from the refunds. The held value of a voided order is its price minus its
-/// refund.
+pub(super) fn idr(amount: Rupiah) -> u128 {
+    amount.as_idr().into()
+}
+
+/// The payment that issued `order`, unless it was corrected: its id may then name another one.
+pub(super) fn issuing_payment<'a>(ledger: &'a MemoryLedger, order: &Order) -> Option<&'a Payment> {
+    let issue = order.issue()?;
+    ledger.peek_payment(&issue.paid_by).filter(|_| ledger.peek_correction(issue.place).is_none())
+}
+
+/// The sums of money, each from the records that hold it.
+#[derive(Default)]
+pub(super) struct MoneySums {
+    pub(super) received: u128,
+    pub(super) issued_value: u128,
+    pub(super) voided_value: u128,
+    pub(super) fees: u128,
+    pub(super) held: u128,
+    pub(super) refund_due: u128,
+    pub(super) refunded: u128,
+    pub(super) reversed: u128,
+    pub(super) lost: u128,
+}
+
+impl MoneySums {
+    pub(super) fn of(ledger: &MemoryLedger) -> Self {
+        let mut sums = Self { lost: ledger.all_corrections().map(|correction| idr(correction.loss)).sum(), ..Self::default() };
+        for payment in ledger.all_payments() {
+            sums.received += idr(payment.amount);
+            sums.reversed += idr(payment.withdrawn());
+            sums.lost += idr(payment.lost);
+        }
+        for refund in ledger.all_refunds() {
+            *if refund.settled.is_none() { &mut sums.refund_due } else { &mut sums.refunded } += idr(refund.amount);
+            sums.refunded += idr(refund.returned);
+        }
+        for order in ledger.all_orders().filter(|order| order.issue().is_some()) {
+            let valid = idr(order.amount) * u128::from(order.valid_stamps()) / u128::from(order.quantity.get());
+            let void = idr(order.amount).saturating_sub(valid);
+            sums.issued_value += valid;
+            sums.voided_value += void;
+            // The seller keeps the fee and the price of void stamps, as far as they did not go back.
+            let Some(payment) = issuing_payment(ledger, order) else { continue };
+            let refund = ledger.peek_refund(&payment.name).map_or(0, |refund| idr(refund.total()));
+            let kept = (idr(payment.fee) + void).saturating_sub(refund + idr(payment.withdrawn()));
+            sums.fees += kept.min(idr(payment.fee));
+            sums.held += kept.saturating_sub(idr(payment.fee));
+        }
+        sums
+    }
+}
+
+/// Checks that the money of the payments is all found in the orders, refunds and reversals.
 #[must_use]
 pub fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    let idr = |amount: Rupiah| u128::from(amount.as_idr());
-    let received = ledger.all_payments().map(|payment| idr(payment.amount)).sum();
-    let (mut refund_due, mut refunded) = (0, 0);
-    for refund in ledger.all_refunds() {
-        *if refund.settled.is_none() { &mut refund_due } else { &mut refunded } += idr(refund.amount);
-    }
-    let (mut issued_value, mut held) = (0, 0);
-    for order in ledger.all_orders() {
-        let Some(issue) = order.issue() else { continue };
-        if order.is_issued() {
-            issued_value += idr(order.amount);
-        } else {
-            let given_back = ledger.peek_refund(&issue.paid_by).map_or(0, |refund| idr(refund.amount));
-            held += idr(order.amount).saturating_sub(given_back);
-        }
-    }
-    if received == issued_value + held + refund_due + refunded {
+    let MoneySums { received, issued_value, fees, held, refund_due, refunded, reversed, lost, .. } = MoneySums::of(ledger);
+    if received + lost == issued_value + fees + held + refund_due + refunded + reversed {
         return Vec::new();
     }
-    vec![Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded }]
+    vec![Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees, reversed, lost }]
 }
 
 /// An order costs its quantity times the face value, and the payment that issued it was exactly
-/// that.
+/// that and its fee.
 #[must_use]
 pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Violation> {
     let wrong = ledger.all_orders().filter(|order| {
-        let price = ledger
-            .peek_series(order.series)
-            .map(|series| u128::from(series.face_value.as_idr()) * u128::from(order.quantity.get()));
-        let payment = order.issue().and_then(|issue| ledger.peek_payment(&issue.paid_by));
-        let paid = payment.map_or(order.amount, |payment| payment.amount);
-        price != Some(order.amount.as_idr().into()) || paid != order.amount
+        let price = ledger.peek_series(order.series).map(|series| idr(series.face_value) * u128::from(order.quantity.get()));
+        let is_paid = |payment: &Payment| idr(payment.amount) == idr(order.amount) + idr(payment.fee);
+        price != Some(idr(order.amount)) || !issuing_payment(ledger, order).is_none_or(is_paid)
     });
     wrong.map(|order| Violation::AmountWrong { order: order.id }).collect()
 }
@@ -56,9 +89,13 @@ pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
     let mut found = Vec::new();
     for order in ledger.all_orders() {
         let Some(issue) = order.issue() else { continue };
-        let applied = ledger.peek_payment(&issue.paid_by).is_some_and(|payment| {
-            payment.order == order.id && order.serials().map(PaymentOutcome::Applied).as_ref() == Some(&payment.outcome)
-        });
+        let is_its = |paid: OrderId, outcome: &PaymentOutcome| {
+            paid == order.id && order.serials().map(PaymentOutcome::Applied).as_ref() == Some(outcome)
+        };
+        let applied = match ledger.peek_correction(issue.place) {
+            Some(correction) => matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome)),
+            None => ledger.peek_payment(&issue.paid_by).is_some_and(|payment| is_its(payment.order, &payment.outcome)),
+        };
         if !applied {
             found.push(Violation::IssuedWithoutPayment { order: order.id });
         }
@@ -83,7 +120,7 @@ pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
 mod tests {
     use super::super::fixture::{AWAITING, ISSUED, clean, payment};
     use super::*;
-    use crate::domain::{Change, Payment};
+    use crate::domain::Change;
 
     fn damage_payment(ledger: &mut MemoryLedger, id: &str, damage: impl FnOnce(&mut Payment)) {
         let mut record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();
@@ -105,7 +142,8 @@ mod tests {
         let (issued_value, held) = (60_000, 7_500);
         let (refund_due, refunded) = (29_999 + 22_500, 30_000);
         let received = issued_value + held + refund_due + refunded - 29_999;
-        let sum = Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded };
+        let sum =
+            Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees: 0, reversed: 0, lost: 0 };
         assert_eq!(money_adds_up(&ledger), [sum]);
         assert_eq!(each_order_is_priced_and_paid_exactly(&ledger), [Violation::AmountWrong { order: ISSUED }]);
     }

@@ -1,21 +1,29 @@
-//! Payment invariant: a payment is recorded once and never changes, so every retry gets the same
-//! outcome. Its refund, if any, is a separate record.
+//! Payment invariant: a payment is recorded once and only gains reversals, so every retry gets the
+//! same outcome. Its refund, if any, is a separate record.
 
 use super::Violation;
 use crate::domain::payment::Payment;
 
-/// Checks one payment between two states of the ledger, however far apart.
+/// Checks one payment between two states of the ledger, however far apart, if it was not
+/// corrected between them.
 ///
 /// # Errors
 /// The payment vanished or was rewritten.
 pub fn payment_never_changed(before: Option<&Payment>, after: Option<&Payment>) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
-        Some(after) if after == before => return Ok(()),
+        Some(after) if after.reversals.starts_with(&before.reversals) && is_same_but_for_reversals(before, after) => {
+            return Ok(());
+        }
         Some(_) => "was rewritten",
         None => "vanished",
     };
     Err(Violation::PaymentChanged { payment: before.name.clone(), changed })
+}
+
+fn is_same_but_for_reversals(before: &Payment, after: &Payment) -> bool {
+    let lost = if after.reversals.is_empty() { after.lost } else { before.lost };
+    *before == Payment { reversals: before.reversals.clone(), lost, ..after.clone() }
 }
 
 #[cfg(test)]

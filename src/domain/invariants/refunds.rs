@@ -1,8 +1,10 @@
 //! Refund and policy invariants. Every payment has either the stamps of an issued order or a
-//! refund, never both and never neither. A refund changes only once, when it is settled.
+//! refund, never both, and neither only if it was reversed. A refund changes only by being paid.
 
 use super::Violation;
+use super::money::idr;
 use crate::domain::ledger::MemoryLedger;
+use crate::domain::names::Place;
 use crate::domain::order::OrderState;
 use crate::domain::payment::{Payment, PaymentOutcome};
 use crate::domain::policy::{Policy, PolicyTerms};
@@ -24,44 +26,58 @@ pub fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
 }
 
 fn conflict(ledger: &MemoryLedger, payment: &Payment, refund: Option<&Refund>) -> Option<&'static str> {
-    let is_voided = || {
-        let order = ledger.peek_order(payment.order);
-        order.is_some_and(|order| matches!(order.state, OrderState::Voided { .. }))
-    };
-    match (&payment.outcome, refund) {
-        (_, Some(refund)) if refund.order != payment.order => Some("has a refund for another order"),
-        (PaymentOutcome::Applied(_), None) => {
-            is_voided().then_some("was applied and its order is voided, but it has no refund")
+    let voided = ledger.peek_order(payment.order).and_then(|order| match order.state {
+        OrderState::Voided { place, .. } => Some(place),
+        _ => None,
+    });
+    match (&payment.outcome, refund, voided) {
+        (_, Some(refund), _) if refund.order != payment.order => Some("has a refund for another order"),
+        (PaymentOutcome::Applied(_), None, None) => None,
+        (PaymentOutcome::Applied(_), None, Some(void)) => {
+            let is_by_reversal = payment.reversals.iter().any(|reversal| reversal.place == void);
+            let is_owed = !is_by_reversal && owed_by_void(ledger, payment, RefundReason::Void, void) > 0;
+            is_owed.then_some("was applied and its order is voided, but it has no refund")
         }
-        (PaymentOutcome::Applied(_), Some(refund)) => match refund.reason {
-            RefundReason::Void if !is_voided() => Some("has both issued stamps and a refund"),
-            RefundReason::Void => void_conflict(ledger, payment, refund),
-            _ => Some("was applied, but has a refund that is not from a void"),
-        },
-        (_, None) => Some("issued nothing, but has no refund"),
-        (outcome, Some(refund)) if RefundReason::of(outcome) != Some(refund.reason) => {
+        (PaymentOutcome::Applied(_), Some(refund), _)
+            if !matches!(refund.reason, RefundReason::Void | RefundReason::SellerFault) =>
+        {
+            Some("was applied, but has a refund that is not from a void")
+        }
+        (PaymentOutcome::Applied(_), Some(_), None) => Some("has both issued stamps and a refund"),
+        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => void_conflict(ledger, payment, refund, void),
+        (_, None, _) => Some("issued nothing, but has no refund"),
+        (outcome, Some(refund), _) if RefundReason::of(outcome) != Some(refund.reason) => {
             Some("has a refund with the wrong reason")
         }
-        (_, Some(refund)) => {
-            (refund.amount != payment.amount).then_some("issued nothing, but its refund is not the full amount")
+        (_, Some(refund), _) => {
+            (refund.total() != payment.amount).then_some("issued nothing, but its refund is not the full amount")
         }
     }
 }
 
 /// Recomputes the refund under the policy in force at the void, and checks that the policy allowed
 /// the void.
-fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund) -> Option<&'static str> {
-    let set_before = ledger.all_policies().filter(|policy| policy.set < refund.due);
-    let terms = set_before.max_by_key(|policy| policy.set).map_or(PolicyTerms::INITIAL, |policy| policy.terms);
-    let paid = u128::from(payment.amount.as_idr());
-    let hundredths = paid * u128::from(terms.void_refund_percent().get());
-    let rounded_up = hundredths / 100 + u128::from(hundredths % 100 > 0);
-    if u128::from(refund.amount.as_idr()) != rounded_up {
+fn void_conflict(ledger: &MemoryLedger, payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
+    if idr(refund.total()) != owed_by_void(ledger, payment, refund.reason, void) {
         return Some("has a refund that differs from the policy's amount");
     }
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
     // A void at the last instant of the window is in time.
-    (waited_ms > terms.void_window_ms()).then_some("was voided after its window closed")
+    (refund.reason == RefundReason::Void && waited_ms > terms_at(ledger, void).void_window_ms())
+        .then_some("was voided after its window closed")
+}
+
+/// The share of the payment that a void refunds, less what was reversed before it.
+fn owed_by_void(ledger: &MemoryLedger, payment: &Payment, reason: RefundReason, void: Place) -> u128 {
+    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(ledger, void).void_refund_percent().get());
+    let share = if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) };
+    let earlier = payment.reversals.iter().filter(|reversal| reversal.place <= void);
+    share.saturating_sub(earlier.map(|reversal| idr(reversal.amount)).sum())
+}
+
+fn terms_at(ledger: &MemoryLedger, place: Place) -> PolicyTerms {
+    let set_before = ledger.all_policies().filter(|policy| policy.set < place);
+    set_before.max_by_key(|policy| policy.set).map_or(PolicyTerms::INITIAL, |policy| policy.terms)
 }
 
 /// Versions are 1, 2, 3 and so on, each set after the one before.
@@ -87,7 +103,8 @@ pub fn policy_never_changed(before: Option<&Policy>, after: Option<&Policy>) -> 
     }
 }
 
-/// Checks one refund between two states of the ledger, however far apart.
+/// Checks one refund between two states of the ledger, however far apart, if neither its payment
+/// nor its settlement was corrected between them.
 ///
 /// # Errors
 /// The refund vanished, was rewritten, or was settled twice.
@@ -97,7 +114,12 @@ pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> R
         None => "vanished",
         Some(after) if after == before => return Ok(()),
         Some(_) if before.settled.is_some() => "changed after it was settled",
-        Some(after) if (Refund { settled: None, ..after.clone() }) == *before => return Ok(()),
+        Some(after) if after.total() == before.total() && after.returned >= before.returned => {
+            if *before == (Refund { settled: None, amount: before.amount, returned: before.returned, ..after.clone() }) {
+                return Ok(());
+            }
+            "was rewritten"
+        }
         Some(_) => "was rewritten",
     };
     Err(Violation::RefundChanged { payment: before.payment.clone(), changed })
@@ -107,7 +129,7 @@ pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> R
 mod tests {
     use super::super::fixture::{clean, payment};
     use super::*;
-    use crate::domain::{Change, Place, Rupiah};
+    use crate::domain::{Change, Rupiah};
     use crate::limits::VOID_WINDOW_MS_DEFAULT;
 
     fn damaged(id: &str, damage: impl FnOnce(&mut Refund)) -> Vec<Violation> {

@@ -29,7 +29,7 @@ pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
             let OrderState::Issued { issue, stamped } = &order.state else { return false };
             // The used ones are the first of the range: the end is exclusive, because `stamped`
             // counts.
-            let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.quantity.get()));
+            let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
             order.series == stamping.series && used.contains(&stamping.number.get())
         };
         if !order.is_some_and(is_its_own) {

@@ -14,7 +14,10 @@ pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
     for order in ledger.all_orders() {
         let (issued, voided, reserved) = counted.entry(order.series).or_default();
         match order.state {
-            OrderState::Issued { .. } => *issued += u64::from(order.quantity.get()),
+            OrderState::Issued { .. } => {
+                *issued += u64::from(order.valid_stamps());
+                *voided += u64::from(order.revoked_stamps());
+            }
             OrderState::Voided { .. } => *voided += u64::from(order.quantity.get()),
             OrderState::AwaitingPayment => *reserved += u64::from(order.quantity.get()),
             OrderState::Cancelled { .. } | OrderState::Expired { .. } => {}

@@ -7,7 +7,7 @@ use crate::domain::totals::Totals;
 /// Sums that cannot all be right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Contradiction {
-    /// received = issued value + held + refund due + refunded.
+    /// received + lost = issued value + fees + held + refund due + refunded + reversed.
     Money,
     /// Every payment that was applied issued one order, and no other did.
     IssuedWithoutPayment,
@@ -31,10 +31,11 @@ impl Contradiction {
         match self {
             Self::Money => {
                 let received = totals.received.as_idr();
-                let parts = [totals.issued_value(), totals.held, totals.refund_due(), totals.refunded];
+                let parts =
+                    [totals.issued_value(), totals.fees, totals.held, totals.refund_due(), totals.refunded, totals.reversed];
                 let sum: u128 = parts.iter().map(|part| u128::from(part.as_idr())).sum();
                 // A saturated sum can no longer be compared.
-                received != u64::MAX && sum != u128::from(received)
+                received != u64::MAX && sum != u128::from(received) + u128::from(totals.lost.as_idr())
             }
             Self::IssuedWithoutPayment => totals.payments.applied != totals.orders_issued + totals.orders_voided,
             Self::Stock => {

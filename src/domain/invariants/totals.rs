@@ -3,16 +3,17 @@
 //! sums computed here do not.
 
 use super::Violation;
+use super::money::MoneySums;
 use crate::domain::ledger::{LedgerView, MemoryLedger};
 use crate::domain::order::{Order, OrderState};
-use crate::domain::payment::{Payment, PaymentOutcome};
+use crate::domain::payment::{PaymentOutcome, Undone};
 
 const IDR_MAX: u128 = u64::MAX as u128;
 
 #[must_use]
 pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
     let Ok(kept) = ledger.totals();
-    let counted = Counted::of(ledger);
+    let (counted, money) = (Counted::of(ledger), MoneySums::of(ledger));
     let idr = |sum: u128| sum.min(IDR_MAX);
     let fields = [
         ("orders_awaiting_payment", kept.orders_awaiting_payment, counted.orders[0]),
@@ -32,12 +33,17 @@ pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
         ("payments.no_stock", kept.payments.no_stock, counted.payments[6]),
         ("refunds", kept.refunds, counted.refunds),
         ("refunds_settled", kept.refunds_settled, counted.refunds_settled),
-        ("received", kept.received.as_idr(), idr(counted.received)),
-        ("issued_ever", kept.issued_ever.as_idr(), idr(counted.issued_ever)),
-        ("voided_value", kept.voided_value.as_idr(), idr(counted.voided_value)),
-        ("held", kept.held.as_idr(), idr(counted.held)),
-        ("due_ever", kept.due_ever.as_idr(), idr(counted.due_ever)),
-        ("refunded", kept.refunded.as_idr(), idr(counted.refunded)),
+        ("reversals", kept.reversals, counted.reversals),
+        ("corrections", kept.corrections, counted.corrections),
+        ("received", kept.received.as_idr(), idr(money.received)),
+        ("issued_ever", kept.issued_ever.as_idr(), idr(money.issued_value + money.voided_value)),
+        ("voided_value", kept.voided_value.as_idr(), idr(money.voided_value)),
+        ("held", kept.held.as_idr(), idr(money.held)),
+        ("due_ever", kept.due_ever.as_idr(), idr(money.refund_due + money.refunded)),
+        ("refunded", kept.refunded.as_idr(), idr(money.refunded)),
+        ("fees", kept.fees.as_idr(), idr(money.fees)),
+        ("reversed", kept.reversed.as_idr(), idr(money.reversed)),
+        ("lost", kept.lost.as_idr(), idr(money.lost)),
         ("policy_version", kept.policy_version.into(), counted.policy_version.into()),
         // Later than every record is fine: entries without an effect move the clock too.
         ("ledger_time", kept.ledger_time.0, kept.ledger_time.0.max(counted.latest).into()),
@@ -58,12 +64,8 @@ struct Counted {
     stampings: u128,
     refunds: u128,
     refunds_settled: u128,
-    received: u128,
-    issued_ever: u128,
-    voided_value: u128,
-    held: u128,
-    due_ever: u128,
-    refunded: u128,
+    reversals: u128,
+    corrections: u128,
     policy_version: u32,
     latest: u64,
 }
@@ -71,17 +73,29 @@ struct Counted {
 impl Counted {
     fn of(ledger: &MemoryLedger) -> Self {
         let mut counted = Self::default();
-        ledger.all_orders().for_each(|order| counted.add_order(ledger, order));
-        ledger.all_payments().for_each(|payment| counted.add_payment(payment));
+        ledger.all_orders().for_each(|order| counted.add_order(order));
+        for payment in ledger.all_payments() {
+            counted.add_payment(&payment.outcome);
+            counted.reversals += payment.reversals.len() as u128;
+            counted.latest = counted.latest.max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
+        }
         for refund in ledger.all_refunds() {
-            let amount = u128::from(refund.amount.as_idr());
             counted.refunds += 1;
-            counted.due_ever += amount;
             counted.latest = counted.latest.max(refund.due_at.0);
             if let Some(settled) = &refund.settled {
                 counted.refunds_settled += 1;
-                counted.refunded += amount;
                 counted.latest = counted.latest.max(settled.at.0);
+            }
+        }
+        // A corrected entry stays in the counts, which monitoring expects only to grow.
+        for correction in ledger.all_corrections() {
+            counted.corrections += 1;
+            counted.latest = counted.latest.max(correction.at.0);
+            match &correction.undone {
+                Undone::Payment(outcome) => counted.add_payment(outcome),
+                Undone::Settlement => {
+                    (counted.refunds, counted.refunds_settled) = (counted.refunds + 1, counted.refunds_settled + 1)
+                }
             }
         }
         for stamping in ledger.all_stampings() {
@@ -95,34 +109,25 @@ impl Counted {
         counted
     }
 
-    fn add_order(&mut self, ledger: &MemoryLedger, order: &Order) {
-        let (stamps, amount) = (u128::from(order.quantity.get()), u128::from(order.amount.as_idr()));
+    fn add_order(&mut self, order: &Order) {
         let state = match order.state {
             OrderState::AwaitingPayment => 0,
-            OrderState::Issued { .. } => {
-                self.serials_issued += stamps;
-                1
-            }
+            OrderState::Issued { .. } => 1,
             OrderState::Cancelled { .. } => 2,
             OrderState::Expired { .. } => 3,
-            OrderState::Voided { .. } => {
-                self.serials_voided += stamps;
-                self.voided_value += amount;
-                let refund = order.issue().and_then(|issue| ledger.peek_refund(&issue.paid_by));
-                self.held += amount - refund.map_or(0, |refund| u128::from(refund.amount.as_idr())).min(amount);
-                4
-            }
+            OrderState::Voided { .. } => 4,
         };
         self.orders[state] += 1;
         if let Some(issue) = order.issue() {
-            self.issued_ever += amount;
+            self.serials_issued += u128::from(order.valid_stamps());
+            self.serials_voided += u128::from(order.quantity.get() - order.valid_stamps());
             self.latest = self.latest.max(issue.at.0);
         }
         self.latest = self.latest.max(order.placed_at.0).max(order.settled().map_or(0, |(_, at)| at.0));
     }
 
-    fn add_payment(&mut self, payment: &Payment) {
-        let outcome = match payment.outcome {
+    fn add_payment(&mut self, outcome: &PaymentOutcome) {
+        let outcome = match outcome {
             PaymentOutcome::Applied(_) => 0,
             PaymentOutcome::OrderUnknown => 1,
             PaymentOutcome::OrderCancelled => 2,
@@ -132,8 +137,6 @@ impl Counted {
             PaymentOutcome::NoStock => 6,
         };
         self.payments[outcome] += 1;
-        self.received += u128::from(payment.amount.as_idr());
-        self.latest = self.latest.max(payment.recorded_at.0);
     }
 }
 

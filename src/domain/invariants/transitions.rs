@@ -16,6 +16,9 @@ pub fn order_transition_is_valid(before: Option<&Order>, after: Option<&Order>) 
         (None, Some(after)) => (after.id, "did not start out awaiting payment"),
         (Some(before), None) => (before.id, "vanished"),
         (Some(before), Some(after)) if !same_body(before, after) => (before.id, "was rewritten"),
+        (Some(before), Some(after)) if before.revoked_stamps() > after.revoked_stamps() => {
+            (before.id, "regained a revoked stamp")
+        }
         (Some(before), Some(after)) if before.state == after.state || leads_to(&before.state, &after.state) => return Ok(()),
         (Some(before), Some(_)) => (before.id, "made an invalid state transition"),
     };
@@ -34,7 +37,7 @@ fn leads_to(before: &OrderState, after: &OrderState) -> bool {
 }
 
 fn same_body(before: &Order, after: &Order) -> bool {
-    *before == Order { state: before.state.clone(), ..after.clone() }
+    *before == Order { state: before.state.clone(), revoked: before.revoked, ..after.clone() }
 }
 
 #[cfg(test)]

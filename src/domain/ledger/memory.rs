@@ -6,9 +6,9 @@ use std::ops::Bound;
 
 use super::LedgerView;
 use crate::domain::decision::Change;
-use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use crate::domain::order::Order;
-use crate::domain::payment::Payment;
+use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
 use crate::domain::refund::Refund;
 use crate::domain::series::Series;
@@ -24,6 +24,8 @@ pub struct MemoryLedger {
     stampings: BTreeMap<(OrderId, DocumentDigest), Stamping>,
     policies: BTreeMap<u32, Policy>,
     totals: Option<Totals>,
+    corrections: BTreeMap<Place, Correction>,
+    aliases: BTreeMap<PaymentName, PaymentId>,
     /// Orders that wait for their payment.
     expiry: BTreeSet<(LedgerTime, OrderId)>,
     /// Issued orders by their first stamp. Ranges do not overlap, so the last one that starts at or
@@ -42,7 +44,14 @@ impl MemoryLedger {
             }
             Change::Order(order) => self.absorb_order(order),
             Change::Payment(payment) => {
+                self.remove_payment(&payment.name);
+                self.aliases.extend(payment.alias_names().map(|alias| (alias, payment.name.payment_id.clone())));
                 self.payments.insert(payment.name.clone(), payment);
+            }
+            Change::PaymentRemoved(name) => self.remove_payment(&name),
+            Change::RefundRemoved(name) => self.remove_refund(&name),
+            Change::Correction(correction) => {
+                self.corrections.insert(correction.entry, *correction);
             }
             Change::Refund(refund) => self.absorb_refund(refund),
             Change::Stamping(stamping) => {
@@ -74,11 +83,25 @@ impl MemoryLedger {
         }
     }
 
+    fn remove_payment(&mut self, name: &PaymentName) {
+        for alias in self.payments.remove(name).iter().flat_map(Payment::alias_names) {
+            // An edit of the same entry may already have given the alias to another payment.
+            if self.aliases.get(&alias) == Some(&name.payment_id) {
+                self.aliases.remove(&alias);
+            }
+        }
+    }
+
+    fn remove_refund(&mut self, payment: &PaymentName) {
+        if let Some(removed) = self.refunds.remove(payment) {
+            self.due.remove(&removed.due);
+        }
+    }
+
     fn absorb_refund(&mut self, refund: Refund) {
+        self.remove_refund(&refund.payment);
         if refund.settled.is_none() {
             self.due.insert(refund.due, refund.payment.clone());
-        } else {
-            self.due.remove(&refund.due);
         }
         self.refunds.insert(refund.payment.clone(), refund);
     }
@@ -113,6 +136,16 @@ impl MemoryLedger {
         self.policies.values()
     }
 
+    /// By the position of the wrong entry.
+    pub fn all_corrections(&self) -> impl Iterator<Item = &Correction> {
+        self.corrections.values()
+    }
+
+    #[must_use]
+    pub fn peek_correction(&self, entry: Place) -> Option<&Correction> {
+        self.corrections.get(&entry)
+    }
+
     /// Without a copy; `None` if there is no such series.
     #[must_use]
     pub fn peek_series(&self, code: SeriesCode) -> Option<&Series> {
@@ -144,7 +177,16 @@ impl MemoryLedger {
         let stampings = self.stampings.into_values().map(Change::Stamping);
         let policies = self.policies.into_values().map(Change::Policy);
         let totals = self.totals.map(Change::Totals);
-        series.chain(orders).chain(payments).chain(refunds).chain(stampings).chain(policies).chain(totals).collect()
+        let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
+        series
+            .chain(orders)
+            .chain(payments)
+            .chain(refunds)
+            .chain(stampings)
+            .chain(policies)
+            .chain(totals)
+            .chain(corrections)
+            .collect()
     }
 }
 
@@ -211,5 +253,13 @@ impl LedgerView for MemoryLedger {
         let after = after.map_or(Bound::Unbounded, Bound::Excluded);
         let due = self.due.range((after, Bound::Unbounded));
         Ok(due.take(limit).map(|(_, payment)| self.refunds[payment].clone()).collect())
+    }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, Infallible> {
+        Ok(self.aliases.get(alias).cloned())
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, Infallible> {
+        Ok(self.peek_correction(entry).cloned())
     }
 }

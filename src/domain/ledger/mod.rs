@@ -11,9 +11,9 @@ mod overlay;
 pub use memory::MemoryLedger;
 pub use overlay::{Edit, Overlay};
 
-use super::names::{DocumentDigest, LedgerTime, OrderId, PaymentName, Place, SeriesCode, StampNumber};
+use super::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use super::order::Order;
-use super::payment::Payment;
+use super::payment::{Correction, Payment};
 use super::policy::Policy;
 use super::refund::Refund;
 use super::series::Series;
@@ -46,6 +46,17 @@ pub trait LedgerView {
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Self::Error>;
     /// Refunds that are not settled and fell due after `after`, oldest first, at most `limit`.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Self::Error>;
+
+    /// The id of the payment that has this alias. The default is for a ledger at feature level 0,
+    /// which has none.
+    fn alias(&self, _alias: &PaymentName) -> Result<Option<PaymentId>, Self::Error> {
+        Ok(None)
+    }
+
+    /// The correction of the entry at this position. The default is as for [`Self::alias`].
+    fn correction(&self, _entry: Place) -> Result<Option<Correction>, Self::Error> {
+        Ok(None)
+    }
 }
 
 impl<V: LedgerView> LedgerView for &V {
@@ -97,5 +108,13 @@ impl<V: LedgerView> LedgerView for &V {
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Self::Error> {
         V::refunds_due(self, after, limit)
+    }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, Self::Error> {
+        V::alias(self, alias)
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, Self::Error> {
+        V::correction(self, entry)
     }
 }

@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 
 use super::LedgerView;
 use crate::domain::decision::Change;
-use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use crate::domain::order::Order;
-use crate::domain::payment::Payment;
+use crate::domain::payment::{Correction, Payment};
 use crate::domain::policy::Policy;
 use crate::domain::refund::Refund;
 use crate::domain::series::Series;
@@ -29,6 +29,9 @@ pub struct Overlay<'a, V> {
     stampings: RefCell<Table<(OrderId, DocumentDigest), Stamping>>,
     policies: RefCell<Table<u32, Policy>>,
     totals: RefCell<Table<(), Totals>>,
+    corrections: RefCell<Table<Place, Correction>>,
+    /// The aliases that were given or freed here.
+    aliases: BTreeMap<PaymentName, Option<PaymentId>>,
 }
 
 /// The old and the new value of one record.
@@ -82,9 +85,13 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
     }
 
     fn put<E>(&mut self, key: K, record: R, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
+        self.set(key, Some(record), read)
+    }
+
+    fn set<E>(&mut self, key: K, record: Option<R>, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
         let place = self.place(&key, read)?;
         let slot = &mut self.slots[place];
-        let replaced = slot.now.replace(record);
+        let replaced = std::mem::replace(&mut slot.now, record);
         if slot.before.is_none() {
             slot.before = Some(replaced);
             self.edited.push((key, place));
@@ -93,14 +100,20 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         Ok(())
     }
 
-    /// By key.
+    /// By key, for a table whose records are never removed.
     fn take_edits(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change) {
+        self.take_edits_and_removals(edits, change, |_| unreachable!("only payments and refunds are removed"));
+    }
+
+    /// By key. A record that was added and removed again is no edit.
+    fn take_edits_and_removals(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change, removal: impl Fn(K) -> Change) {
         self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-        for (_, place) in self.edited.drain(..) {
+        for (key, place) in self.edited.drain(..) {
             let slot = &mut self.slots[place];
-            let after = slot.now.clone().expect("a record that was edited is there");
             let before = slot.before.take().expect("what was edited has a value before");
-            edits.push(Edit { before: before.map(&change), after: change(after) });
+            if before.is_some() || slot.now.is_some() {
+                edits.push(Edit { before: before.map(&change), after: slot.now.clone().map_or_else(|| removal(key), &change) });
+            }
         }
     }
 
@@ -127,6 +140,8 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
             stampings: RefCell::default(),
             policies: RefCell::default(),
             totals: RefCell::default(),
+            corrections: RefCell::default(),
+            aliases: BTreeMap::new(),
         }
     }
 
@@ -137,7 +152,19 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
         match change {
             Change::Series(series) => self.series.get_mut().put(series.code, series, |code| base.series(*code)),
             Change::Order(order) => self.orders.get_mut().put(order.id, order, |id| base.order(*id)),
-            Change::Payment(payment) => self.payments.get_mut().put(payment.name.clone(), payment, |name| base.payment(name)),
+            Change::Payment(payment) => {
+                self.aliases.extend(payment.alias_names().map(|alias| (alias, Some(payment.name.payment_id.clone()))));
+                self.payments.get_mut().put(payment.name.clone(), payment, |name| base.payment(name))
+            }
+            Change::PaymentRemoved(name) => {
+                let removed = self.payment(&name)?;
+                self.aliases.extend(removed.iter().flat_map(Payment::alias_names).map(|alias| (alias, None)));
+                self.payments.get_mut().set(name, None, |name| base.payment(name))
+            }
+            Change::RefundRemoved(name) => self.refunds.get_mut().set(name, None, |name| base.refund(name)),
+            Change::Correction(correction) => {
+                self.corrections.get_mut().put(correction.entry, *correction, |entry| base.correction(*entry))
+            }
             Change::Refund(refund) => self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name)),
             Change::Stamping(stamping) => {
                 let key = (stamping.order, stamping.document);
@@ -159,6 +186,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
             + self.stampings.get_mut().edited.len()
             + self.policies.get_mut().edited.len()
             + self.totals.get_mut().edited.len()
+            + self.corrections.get_mut().edited.len()
     }
 
     /// The net edits since the last call: one for each record that was changed, in the order of
@@ -167,11 +195,12 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
         let mut edits = Vec::with_capacity(self.edited());
         self.series.get_mut().take_edits(&mut edits, Change::Series);
         self.orders.get_mut().take_edits(&mut edits, Change::Order);
-        self.payments.get_mut().take_edits(&mut edits, Change::Payment);
-        self.refunds.get_mut().take_edits(&mut edits, Change::Refund);
+        self.payments.get_mut().take_edits_and_removals(&mut edits, Change::Payment, Change::PaymentRemoved);
+        self.refunds.get_mut().take_edits_and_removals(&mut edits, Change::Refund, Change::RefundRemoved);
         self.stampings.get_mut().take_edits(&mut edits, Change::Stamping);
         self.policies.get_mut().take_edits(&mut edits, Change::Policy);
         self.totals.get_mut().take_edits(&mut edits, Change::Totals);
+        self.corrections.get_mut().take_edits(&mut edits, |correction| Change::Correction(Box::new(correction)));
         edits
     }
 }
@@ -252,12 +281,20 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, V::Error> {
         let refunds = self.refunds.borrow();
         let changed: Vec<_> = refunds.differing().filter(|refund| Some(refund.due) > after).collect();
-        // The base still lists those that were settled, so it is asked for as many more.
-        let mut due = self.base.refunds_due(after, limit.saturating_add(changed.len()))?;
+        // The base still lists those that were settled or removed, so it is asked for enough more.
+        let mut due = self.base.refunds_due(after, limit.saturating_add(refunds.slots.len()))?;
         due.retain(|refund| !refunds.differs(&refund.payment));
         due.extend(changed.into_iter().filter(|refund| refund.settled.is_none()).cloned());
         due.sort_unstable_by_key(|refund| refund.due);
         due.truncate(limit);
         Ok(due)
+    }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, V::Error> {
+        self.aliases.get(alias).map_or_else(|| self.base.alias(alias), |id| Ok(id.clone()))
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, V::Error> {
+        self.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
     }
 }

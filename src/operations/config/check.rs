@@ -78,6 +78,9 @@ fn check_midtrans_url(gateways: &Gateways, problems: &mut Vec<String>) {
     if has_url && !gateways.midtrans_status_address.is_empty() {
         problems.push("gateways.midtrans_status_url and gateways.midtrans_status_address are both set: remove one".to_owned());
     }
+    if !has_url && gateways.midtrans_status_address.is_empty() && gateways.midtrans_polls_per_second > 0 {
+        problems.push("gateways.midtrans_polls_per_second requires gateways.midtrans_status_url, which is not set".to_owned());
+    }
     if !has_url && gateways.midtrans_ca_file.is_some() {
         problems.push("gateways.midtrans_ca_file requires gateways.midtrans_status_url, which is not set".to_owned());
     }

@@ -232,6 +232,14 @@ sections! {
         /// If wrong: notifications of paid charges get a 503 response while that address does not
         /// respond.
         midtrans_status_address: String = Kind::OptionalAddress;
+        /// The largest fee on top of the price, in rupiah, that is taken from a Midtrans
+        /// notification when the status API does not confirm it. Midtrans does not sign the fee.
+        /// If wrong: buyers who paid a higher fee get a refund instead of stamps.
+        midtrans_fee_max_idr: u64 = Kind::Integer { default: Some(limits::UNCONFIRMED_FEE_IDR_DEFAULT), min: 0, max: limits::PAYMENT_AMOUNT_IDR_MAX };
+        /// How many unpaid orders per second the leader may ask the status API about, shortly
+        /// before they expire, so that a lost notification heals by itself. 0 turns that off.
+        /// If wrong: Midtrans may throttle the merchant, and with it the confirmation of payments.
+        midtrans_polls_per_second: u64 = Kind::Integer { default: Some(0), min: 0, max: limits::MIDTRANS_POLLS_PER_SECOND_MAX };
         /// File with the callback tokens (x-callback-token) of the Xendit account.
         /// If wrong: the effect is the same as with wrong Midtrans keys. Anyone who knows a token
         /// can report any payment.

@@ -73,9 +73,22 @@ fn encode_money(page: &mut Page<'_>, figures: &LedgerStats) -> fmt::Result {
     page.gauge("stampede_held_idr", "Money retained from voided orders", totals.held.as_idr())?;
     page.gauge(
         "stampede_received_idr",
-        "Money received: issued value, held, refunds due and refunded together",
+        "Money received: issued value, fees, held, refunds due, refunded and reversed together, less lost",
         totals.received.as_idr(),
     )?;
+    page.gauge("stampede_fees_idr", "Fees that buyers paid on top of the price and did not get back", totals.fees.as_idr())?;
+    page.gauge(
+        "stampede_reversed_idr",
+        "Money that went back at a gateway without having been owed",
+        totals.reversed.as_idr(),
+    )?;
+    page.gauge(
+        "stampede_lost_idr",
+        "Value of valid stamps whose money is gone, and money returned twice",
+        totals.lost.as_idr(),
+    )?;
+    page.counter("stampede_reversals", "Refunds and chargebacks at a gateway that were recorded", totals.reversals)?;
+    page.counter("stampede_corrections", "Wrong payments and settlements that were corrected", totals.corrections)?;
     page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
 }
 

@@ -15,6 +15,12 @@ pub(super) fn encode(page: &mut Page<'_>, notices: &WebhookMetrics) -> fmt::Resu
     let elsewhere = [("gateway", OTHER_GATEWAY), ("outcome", Outcome::NotConfigured.name())];
     let all = all.chain([(elsewhere, notices.elsewhere.get())]);
     page.counters("stampede_webhook_notices", "Webhook notifications from payment gateways, by outcome", all)?;
+    let polls = [("paid", &notices.polled_paid), ("unpaid", &notices.polled_unpaid), ("failed", &notices.polls_failed)];
+    page.counters(
+        "stampede_midtrans_polls",
+        "Status requests to Midtrans about unpaid orders that are about to expire, by result",
+        polls.map(|(result, count)| ([("result", result)], count.get())),
+    )?;
     page.counter(
         "stampede_webhook_turned_away",
         "Webhook notifications shed at the concurrency limit; the gateway is asked to retry",

@@ -3,6 +3,7 @@
 //! The peer port opens first and closes last, so that the node stays in contact with the leader
 //! until every client request has a response.
 
+use std::num::NonZero;
 use std::sync::Arc;
 
 use tokio::net::TcpListener;
@@ -13,6 +14,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
 use super::protection::SocketFile;
 use super::{RunningNode, Secrets, observe};
+use crate::domain::Rupiah;
 use crate::limits::{HEALTH_INTERVAL, SERIAL_KEY_INTERVAL, STATS_REFRESH_INTERVAL};
 use crate::operations::config::{Config, LoadedConfig, Size};
 use crate::operations::disk_floor::DiskFloor;
@@ -27,8 +29,8 @@ use crate::operations::support::NodeInternals;
 use crate::operations::telemetry::LogControl;
 use crate::storage::StorageError;
 use crate::transport::admin::Admin;
-use crate::transport::gateways::WebhookMetrics;
 use crate::transport::gateways::http::serve_with_shared_secrets;
+use crate::transport::gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics};
 use crate::transport::security::Port;
 use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client, serve_peers};
 
@@ -90,8 +92,9 @@ impl Ports {
         outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
         if !protection.gateway_secrets.load().is_empty() {
             let listener = protection.webhook(bind("webhook", listen.webhook).await?, config);
-            let (status, secrets) = (secrets.midtrans_status, protection.gateway_secrets.clone());
-            let served = serve_with_shared_secrets(listener, edge.clone(), secrets, status, notices, close_outer.subscribe());
+            let (midtrans, secrets) =
+                (midtrans_settings(config, running, secrets.midtrans_status), protection.gateway_secrets.clone());
+            let served = serve_with_shared_secrets(listener, edge.clone(), secrets, midtrans, notices, close_outer.subscribe());
             let served = async {
                 served.await;
                 ("webhook", Ok(()))
@@ -139,6 +142,16 @@ impl Ports {
         self.close_peers.send_replace(true);
         drain(&mut self.peers, deadline).await && outer
     }
+}
+
+fn midtrans_settings(config: &Config, running: &RunningNode, status: Option<StatusClient>) -> MidtransSettings {
+    let node = running.node.clone();
+    let is_leader = Box::new(move || node.status().role == crate::consensus::Role::Leader);
+    let polling = usize::try_from(config.gateways.midtrans_polls_per_second)
+        .ok()
+        .and_then(NonZero::new)
+        .map(|per_second| Polling { per_second, is_leader });
+    MidtransSettings { status, unconfirmed_fee_max: Rupiah::from_idr(config.gateways.midtrans_fee_max_idr), polling }
 }
 
 /// Starts the background tasks that run until the outer ports close.

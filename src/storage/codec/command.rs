@@ -1,12 +1,18 @@
 //! Encoding of commands, for log entries and for proposals forwarded between peers.
 
 use super::access::{caller_from_proto, caller_to_proto};
+use super::correction::{request_from_proto, request_to_proto};
+use super::payment::{payment_ids, reversal_kind};
 use super::{checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes, payment_name, required};
 use crate::domain::series::SeriesTerms;
-use crate::domain::{AccountId, Command, PolicyTerms, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber};
+use crate::domain::{
+    AccountId, Command, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms, Quantity, ReversalKind, ReversedAmount,
+    Rupiah, SeriesCode, SettlementReference, StampNumber,
+};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::command::Command as Kind;
+use crate::proto::storage::reverse_payment::Amount;
 use crate::storage::StorageError;
 
 #[must_use]
@@ -27,12 +33,17 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
             series_code: series.as_str().to_owned(),
             quantity: quantity.get(),
         }),
-        Command::RecordPayment { payment, order, amount } => Kind::RecordPayment(proto::RecordPayment {
-            gateway: payment.gateway.as_str().to_owned(),
-            payment_id: payment.payment_id.as_str().to_owned(),
-            order_id: order_id_bytes(*order),
-            amount_idr: amount.as_idr(),
-        }),
+        Command::RecordPayment { payment, order, amount } => {
+            record_to_proto(payment, *order, *amount, &PaymentDetails::default())
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            record_to_proto(payment, *order, *amount, details)
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => reverse_to_proto(payment, reference, *kind, *amount),
+        Command::CorrectEntry { payment, entry, reason } => Kind::CorrectEntry(request_to_proto(payment, *entry, reason)),
+        Command::VoidForSellerFault { order } => {
+            Kind::VoidForSellerFault(proto::VoidOrder { order_id: order_id_bytes(*order) })
+        }
         Command::CancelOrder { order } => Kind::CancelOrder(proto::CancelOrder { order_id: order_id_bytes(*order) }),
         Command::VoidOrder { order } => Kind::VoidOrder(proto::VoidOrder { order_id: order_id_bytes(*order) }),
         Command::StampDocument { order, document } => Kind::StampDocument(proto::StampDocument {
@@ -91,13 +102,13 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
                 quantity: checked(what, "quantity", Quantity::new(command.quantity))?,
             })
         }
-        Kind::RecordPayment(command) => {
-            let what = "RecordPayment command";
-            Ok(Command::RecordPayment {
-                payment: payment_name(what, &command.gateway, &command.payment_id)?,
-                order: order_id(what, &command.order_id)?,
-                amount: paid_amount(what, command.amount_idr)?,
-            })
+        Kind::RecordPayment(command) => record_from_proto(command),
+        Kind::ReversePayment(command) => reverse_from_proto(command),
+        Kind::CorrectEntry(command) => {
+            request_from_proto(command).map(|(payment, entry, reason)| Command::CorrectEntry { payment, entry, reason })
+        }
+        Kind::VoidForSellerFault(command) => {
+            Ok(Command::VoidForSellerFault { order: order_id("VoidForSellerFault command", &command.order_id)? })
         }
         Kind::CancelOrder(command) => Ok(Command::CancelOrder { order: order_id("CancelOrder command", &command.order_id)? }),
         Kind::VoidOrder(command) => Ok(Command::VoidOrder { order: order_id("VoidOrder command", &command.order_id)? }),
@@ -135,6 +146,65 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             to: fixed_bytes("RotateSerialKey command", "to_key_check", &command.to_key_check)?,
         }),
     }
+}
+
+fn record_to_proto(payment: &PaymentName, order: OrderId, amount: Rupiah, details: &PaymentDetails) -> Kind {
+    Kind::RecordPayment(proto::RecordPayment {
+        gateway: payment.gateway.as_str().to_owned(),
+        payment_id: payment.payment_id.as_str().to_owned(),
+        order_id: order_id_bytes(order),
+        amount_idr: amount.as_idr(),
+        fee_idr: details.fee.as_idr(),
+        other_ids: details.other_ids.iter().map(ToString::to_string).collect(),
+        exclusive_id: details.exclusive_id.as_ref().map(ToString::to_string).unwrap_or_default(),
+    })
+}
+
+fn record_from_proto(command: &proto::RecordPayment) -> Result<Command, StorageError> {
+    let what = "RecordPayment command";
+    let payment = payment_name(what, &command.gateway, &command.payment_id)?;
+    let (order, amount) = (order_id(what, &command.order_id)?, paid_amount(what, command.amount_idr)?);
+    let exclusive_id = (!command.exclusive_id.is_empty()).then(|| PaymentId::new(&command.exclusive_id));
+    let details = PaymentDetails {
+        fee: Rupiah::from_idr(command.fee_idr),
+        other_ids: payment_ids(what, "other_ids", &command.other_ids)?,
+        exclusive_id: checked(what, "exclusive_id", exclusive_id.transpose())?,
+    };
+    details.check(amount).map_err(|(field, limit)| corrupt(what, format_args!("{field} {limit}")))?;
+    Ok(Command::record_payment(payment, order, amount, details))
+}
+
+fn reverse_to_proto(
+    payment: &PaymentName,
+    reference: &SettlementReference,
+    kind: ReversalKind,
+    amount: ReversedAmount,
+) -> Kind {
+    Kind::ReversePayment(proto::ReversePayment {
+        gateway: payment.gateway.to_string(),
+        payment_id: payment.payment_id.to_string(),
+        reference: reference.to_string(),
+        is_chargeback: kind == ReversalKind::Chargeback,
+        amount: match amount {
+            ReversedAmount::Part(part) => Some(Amount::PartIdr(part.as_idr())),
+            ReversedAmount::Total(total) => Some(Amount::TotalIdr(total.as_idr())),
+            ReversedAmount::Whole => None,
+        },
+    })
+}
+
+fn reverse_from_proto(command: &proto::ReversePayment) -> Result<Command, StorageError> {
+    let what = "ReversePayment command";
+    Ok(Command::ReversePayment {
+        payment: payment_name(what, &command.gateway, &command.payment_id)?,
+        reference: checked(what, "reference", SettlementReference::new(&command.reference))?,
+        kind: reversal_kind(command.is_chargeback),
+        amount: match command.amount {
+            Some(Amount::PartIdr(idr)) => ReversedAmount::Part(paid_amount(what, idr)?),
+            Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(paid_amount(what, idr)?),
+            None => ReversedAmount::Whole,
+        },
+    })
 }
 
 pub(super) fn series_terms(what: &str, terms: &proto::OpenSeries) -> Result<SeriesTerms, StorageError> {

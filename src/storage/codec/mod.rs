@@ -18,7 +18,9 @@ mod access;
 mod audit;
 mod cluster;
 mod command;
+mod correction;
 mod entry;
+mod payment;
 mod record;
 mod refund;
 mod reply;
@@ -30,11 +32,12 @@ use std::fmt::Display;
 pub(in crate::storage) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub use command::{command_from_proto, command_to_proto};
+pub use correction::{decode_correction, encode_correction};
 pub(in crate::storage) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
+pub use payment::{decode_payment, encode_payment};
 pub use record::{
-    decode_meta, decode_order, decode_payment, decode_series, encode_meta, encode_order, encode_payment, encode_series,
-    meta_from_proto, meta_to_proto,
+    decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series, meta_from_proto, meta_to_proto,
 };
 pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
 pub use reply::{reply_from_proto, reply_to_proto};

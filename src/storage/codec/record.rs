@@ -1,14 +1,14 @@
-//! Encoding of series, orders, payments and the ledger's metadata.
+//! Encoding of series, orders and the ledger's metadata.
 
 use prost::Message;
 
 use super::command::{paid_amount, series_terms};
-use super::reply::{gap_from_proto, gap_to_proto, payment_outcome, payment_outcome_to_proto};
+use super::reply::{gap_from_proto, gap_to_proto};
 use super::{
     checked, corrupt, fixed_bytes, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
     serial_range,
 };
-use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Payment, Quantity, SerialGap, Series, SeriesCode};
+use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series, SeriesCode};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::order_record::State;
@@ -87,6 +87,7 @@ pub fn encode_order(order: &Order) -> Vec<u8> {
         placed_at_ms: order.placed_at.0,
         expires_at_ms: order.expires_at.0,
         state: Some(state),
+        revoked: order.revoked.map(|revoked| proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 }),
     };
     record.encode_to_vec()
 }
@@ -128,7 +129,7 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         let cause = format_args!("expires_at_ms must be {expires_at_ms_min} or later, is {}", record.expires_at_ms);
         return Err(corrupt(what, cause));
     }
-    Ok(Order {
+    let order = Order {
         id: order_id(what, &record.order_id)?,
         account: checked(what, "account_id", AccountId::new(&record.account_id))?,
         series,
@@ -138,7 +139,16 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         placed_at: LedgerTime(record.placed_at_ms),
         expires_at: LedgerTime(record.expires_at_ms),
         state,
-    })
+        revoked: record.revoked.map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
+    };
+    // `Order::valid_stamps` subtracts them from the quantity.
+    let unused = if order.issue().is_some() { quantity.get() - order.stamped() } else { 0 };
+    match order.revoked {
+        Some(Revoked { stamps, .. }) if !(1..=unused).contains(&stamps) => {
+            Err(corrupt(what, format_args!("{stamps} revoked of {unused} unused stamps")))
+        }
+        _ => Ok(order),
+    }
 }
 
 fn issue_to_proto(issue: &Issue, stamped: u32) -> proto::Issued {
@@ -158,40 +168,6 @@ fn issue(what: &str, series: SeriesCode, quantity: Quantity, issued: &proto::Iss
         paid_by: payment_name(what, &issued.gateway, &issued.payment_id)?,
         place: place(what, "issued.place", issued.place)?,
         at: LedgerTime(issued.at_ms),
-    })
-}
-
-#[must_use]
-pub fn encode_payment(payment: &Payment) -> Vec<u8> {
-    let (outcome, serials) = payment_outcome_to_proto(&payment.outcome);
-    let record = proto::PaymentRecord {
-        gateway: payment.name.gateway.as_str().to_owned(),
-        payment_id: payment.name.payment_id.as_str().to_owned(),
-        order_id: order_id_bytes(payment.order),
-        amount_idr: payment.amount.as_idr(),
-        outcome: outcome.into(),
-        series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
-        first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
-        quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
-        recorded: Some(place_to_proto(payment.recorded)),
-        recorded_at_ms: payment.recorded_at.0,
-    };
-    record.encode_to_vec()
-}
-
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
-    let what = "payment record";
-    let record: proto::PaymentRecord = message(what, bytes)?;
-    let outcome = payment_outcome(what, record.outcome, &record.series_code, record.first_number, record.quantity)?;
-    Ok(Payment {
-        name: payment_name(what, &record.gateway, &record.payment_id)?,
-        order: order_id(what, &record.order_id)?,
-        amount: paid_amount(what, record.amount_idr)?,
-        outcome,
-        recorded: place(what, "recorded", record.recorded)?,
-        recorded_at: LedgerTime(record.recorded_at_ms),
     })
 }
 

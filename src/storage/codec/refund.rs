@@ -4,7 +4,7 @@ use prost::Message;
 
 use super::command::{paid_amount, policy_terms};
 use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto};
-use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Settlement, SettlementReference};
+use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah, Settlement, SettlementReference};
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
 
@@ -18,6 +18,7 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
         RefundReason::WrongAmount => proto::RefundReason::WrongAmount,
         RefundReason::NoStock => proto::RefundReason::NoStock,
         RefundReason::Void => proto::RefundReason::Void,
+        RefundReason::SellerFault => proto::RefundReason::SellerFault,
     };
     let settled = refund.settled.as_ref().map(|settled| proto::Settlement {
         reference: settled.reference.as_str().to_owned(),
@@ -33,6 +34,7 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
         due: Some(place_to_proto(refund.due)),
         due_at_ms: refund.due_at.0,
         settled,
+        returned_idr: refund.returned.as_idr(),
     };
     record.encode_to_vec()
 }
@@ -52,6 +54,7 @@ pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
         proto::RefundReason::WrongAmount => RefundReason::WrongAmount,
         proto::RefundReason::NoStock => RefundReason::NoStock,
         proto::RefundReason::Void => RefundReason::Void,
+        proto::RefundReason::SellerFault => RefundReason::SellerFault,
     };
     let settled = record.settled.map(|settled| {
         Ok::<_, StorageError>(Settlement {
@@ -68,6 +71,7 @@ pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
         due: place(what, "due", record.due)?,
         due_at: LedgerTime(record.due_at_ms),
         settled: settled.transpose()?,
+        returned: Rupiah::from_idr(record.returned_idr),
     })
 }
 

@@ -1,5 +1,7 @@
 //! Encoding of the ledger's replies, for audit records and for responses between peers.
 
+use super::correction::{correction_from_proto, correction_to_proto};
+use super::payment::{reversed_from_proto, reversed_to_proto};
 use super::{checked, corrupt, place, place_to_proto, required, serial_range};
 use crate::domain::{
     LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange, SeriesCode, StampNumber,
@@ -17,15 +19,9 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
         Outcome::OrderPlaced { amount, expires_at } => {
             Kind::OrderPlaced(proto::OrderPlaced { amount_idr: amount.as_idr(), expires_at_ms: expires_at.0 })
         }
-        Outcome::PaymentRecorded(outcome) => {
-            let (outcome, serials) = payment_outcome_to_proto(outcome);
-            Kind::PaymentRecorded(proto::PaymentRecorded {
-                outcome: outcome.into(),
-                series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
-                first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
-                quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
-            })
-        }
+        Outcome::PaymentRecorded(outcome) => Kind::PaymentRecorded(recorded_to_proto(outcome)),
+        Outcome::PaymentReversed(reversed) => Kind::PaymentReversed(Box::new(reversed_to_proto(reversed))),
+        Outcome::EntryCorrected(correction) => Kind::EntryCorrected(Box::new(correction_to_proto(correction))),
         Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
         Outcome::OrderVoided { refund } => Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() }),
         Outcome::DocumentStamped { series, number } => {
@@ -54,10 +50,9 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
         Kind::OrderPlaced(placed) => {
             Outcome::OrderPlaced { amount: Rupiah::from_idr(placed.amount_idr), expires_at: LedgerTime(placed.expires_at_ms) }
         }
-        Kind::PaymentRecorded(recorded) => {
-            let (series, first, quantity) = (&recorded.series_code, recorded.first_number, recorded.quantity);
-            Outcome::PaymentRecorded(payment_outcome(WHAT, recorded.outcome, series, first, quantity)?)
-        }
+        Kind::PaymentRecorded(recorded) => Outcome::PaymentRecorded(recorded_from_proto(WHAT, recorded)?),
+        Kind::PaymentReversed(reversed) => Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?)),
+        Kind::EntryCorrected(correction) => Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?)),
         Kind::OrderCancelled(_) => Outcome::OrderCancelled,
         Kind::OrderVoided(voided) => Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) },
         Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
@@ -86,6 +81,20 @@ pub(super) fn gap_from_proto(what: &str, gap: proto::SerialGap) -> Result<Serial
     } else {
         Err(corrupt(what, format_args!("has a gap from {first} to {end}")))
     }
+}
+
+pub(super) fn recorded_to_proto(outcome: &PaymentOutcome) -> proto::PaymentRecorded {
+    let (outcome, serials) = payment_outcome_to_proto(outcome);
+    proto::PaymentRecorded {
+        outcome: outcome.into(),
+        series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
+        first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
+        quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
+    }
+}
+
+pub(super) fn recorded_from_proto(what: &str, recorded: &proto::PaymentRecorded) -> Result<PaymentOutcome, StorageError> {
+    payment_outcome(what, recorded.outcome, &recorded.series_code, recorded.first_number, recorded.quantity)
 }
 
 pub(super) fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::PaymentOutcome, Option<&SerialRange>) {
@@ -129,7 +138,7 @@ pub(super) fn payment_outcome(
 }
 
 /// Fields that a `*_REUSED` refusal can name.
-const FIELDS: [&str; 14] = [
+const FIELDS: [&str; 18] = [
     "first_number",
     "capacity",
     "face_value_idr",
@@ -144,6 +153,10 @@ const FIELDS: [&str; 14] = [
     "void_refund_percent",
     "void_window_ms",
     "floor",
+    "fee_idr",
+    "kind",
+    "payment_id",
+    "reason",
 ];
 
 fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
@@ -176,7 +189,9 @@ mod tests {
             Some(Refusal::OrderIdReused { .. }) => Refusal::PaymentIdReused { field: FIELDS[9] },
             Some(Refusal::PaymentIdReused { .. }) => Refusal::RefundReused { field: FIELDS[10] },
             Some(Refusal::RefundReused { .. }) => Refusal::PolicyVersionReused { field: FIELDS[12] },
-            Some(Refusal::PolicyVersionReused { .. }) => Refusal::SerialKeyReused,
+            Some(Refusal::PolicyVersionReused { .. }) => Refusal::ReversalReused { field: FIELDS[15] },
+            Some(Refusal::ReversalReused { .. }) => Refusal::CorrectionReused { field: FIELDS[17] },
+            Some(Refusal::CorrectionReused { .. }) => Refusal::SerialKeyReused,
             Some(Refusal::SerialKeyReused) => Refusal::OtherSerialKey,
             Some(Refusal::OtherSerialKey) => Refusal::FloorRequired,
             Some(Refusal::FloorRequired) => Refusal::SeriesUnknown,
@@ -192,7 +207,13 @@ mod tests {
             Some(Refusal::OrderExhausted) => Refusal::VoidWindowClosed,
             Some(Refusal::VoidWindowClosed) => Refusal::RefundAmountWrong,
             Some(Refusal::RefundAmountWrong) => Refusal::PolicyVersionSkipped,
-            Some(Refusal::PolicyVersionSkipped) => return None,
+            Some(Refusal::PolicyVersionSkipped) => Refusal::PaymentUnknown,
+            Some(Refusal::PaymentUnknown) => Refusal::EntryUnknown,
+            Some(Refusal::EntryUnknown) => Refusal::PaymentReversed,
+            Some(Refusal::PaymentReversed) => Refusal::RefundSettled,
+            Some(Refusal::RefundSettled) => Refusal::ReversalTooLarge,
+            Some(Refusal::ReversalTooLarge) => Refusal::ReversalsFull,
+            Some(Refusal::ReversalsFull) => return None,
         })
     }
 
@@ -237,6 +258,8 @@ mod tests {
                 None => Outcome::Refused(refusal_after(None)?),
             },
             Some(Outcome::Refused(refusal)) => Outcome::Refused(refusal_after(Some(*refusal))?),
+            // `tests/storage/golden.rs` round-trips these two.
+            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_)) => return None,
         })
     }
 

@@ -38,6 +38,11 @@ pub fn encode_totals(totals: &Totals) -> Vec<u8> {
         ledger_time_ms: totals.ledger_time.0,
         restored_at_index: totals.restored_at_index,
         key_rotations: totals.key_rotations.iter().map(rotation_to_proto).collect(),
+        fees_idr: totals.fees.as_idr(),
+        reversed_idr: totals.reversed.as_idr(),
+        lost_idr: totals.lost.as_idr(),
+        reversals: totals.reversals,
+        corrections: totals.corrections,
     };
     record.encode_to_vec()
 }
@@ -87,6 +92,11 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         ledger_time: LedgerTime(record.ledger_time_ms),
         restored_at_index: record.restored_at_index,
         key_rotations: record.key_rotations.iter().map(rotation_from_proto).collect::<Result<_, _>>()?,
+        fees: Rupiah::from_idr(record.fees_idr),
+        reversed: Rupiah::from_idr(record.reversed_idr),
+        lost: Rupiah::from_idr(record.lost_idr),
+        reversals: record.reversals,
+        corrections: record.corrections,
     })
 }
 

@@ -26,6 +26,7 @@
 mod cache;
 mod generation;
 mod history;
+mod indexes;
 mod list;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;

@@ -27,7 +27,7 @@ impl RefundsDue {
         let (mut counted, mut after) = (Self::default(), None);
         loop {
             let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, passed)?;
-            page.iter().for_each(|refund| counted.update(None, refund));
+            page.iter().for_each(|refund| counted.add(refund));
             match page.last() {
                 Some(last) => after = Some(last.due),
                 None => return Ok(counted),
@@ -35,17 +35,21 @@ impl RefundsDue {
         }
     }
 
-    /// Accounts for one written record. `before` is `None` for a new refund.
-    pub(super) fn update(&mut self, before: Option<&Refund>, after: &Refund) {
-        if let Some(before) = before.filter(|refund| refund.settled.is_none()) {
-            let due = &mut self.0[before.reason as usize];
-            due.refunds -= 1;
-            due.amount_idr -= u128::from(before.amount.as_idr());
-        }
-        if after.settled.is_none() {
-            let due = &mut self.0[after.reason as usize];
+    /// Counts a record that was written, if it is due.
+    pub(super) fn add(&mut self, refund: &Refund) {
+        if refund.settled.is_none() {
+            let due = &mut self.0[refund.reason as usize];
             due.refunds += 1;
-            due.amount_idr += u128::from(after.amount.as_idr());
+            due.amount_idr += u128::from(refund.amount.as_idr());
+        }
+    }
+
+    /// Takes out a record that was replaced or removed.
+    pub(super) fn remove(&mut self, refund: &Refund) {
+        if refund.settled.is_none() {
+            let due = &mut self.0[refund.reason as usize];
+            due.refunds -= 1;
+            due.amount_idr -= u128::from(refund.amount.as_idr());
         }
     }
 

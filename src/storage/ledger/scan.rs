@@ -11,7 +11,7 @@ use super::view::{ReadSource, range_options};
 use crate::domain::{Change, LedgerView, Totals};
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
-    corrupt, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
+    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -48,12 +48,12 @@ impl LedgerScan {
     }
 
     /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
-    /// series, orders, payments, refunds, stampings, policies.
+    /// series, orders, payments, refunds, stampings, policies, corrections.
     ///
     /// # Errors
     /// A record could not be read.
     pub fn visit(&self, mut visit: impl FnMut(Change) -> ControlFlow<()>) -> Result<(), StorageError> {
-        let _ended = for_each_record(self.view.state(), Table::Series, Table::Policies, |key, value| {
+        for_each_digested(self.view.state(), Table::Series, |key, value| {
             let record = match key.first() {
                 Some(&tag) if tag == Table::Series as u8 => Change::Series(decode_series(value)?),
                 Some(&tag) if tag == Table::Orders as u8 => Change::Order(decode_order(value)?),
@@ -61,11 +61,11 @@ impl LedgerScan {
                 Some(&tag) if tag == Table::Refunds as u8 => Change::Refund(decode_refund(value)?),
                 Some(&tag) if tag == Table::Stampings as u8 => Change::Stamping(decode_stamping(value)?),
                 Some(&tag) if tag == Table::Policies as u8 => Change::Policy(decode_policy(value)?),
+                Some(&tag) if tag == Table::Corrections as u8 => Change::Correction(Box::new(decode_correction(value)?)),
                 _ => return Err(corrupt("ledger", "a key belongs to no table")),
             };
             Ok(visit(record))
-        })?;
-        Ok(())
+        })
     }
 }
 
@@ -82,7 +82,7 @@ pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest
 
 fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
-    let _ended = for_each_record(source, Table::Totals, Table::Policies, |key, value| {
+    for_each_digested(source, Table::Totals, |key, value| {
         digest.add(key, value);
         Ok(ControlFlow::Continue(()))
     })?;
@@ -101,6 +101,18 @@ fn audit_head_of(source: &impl ReadSource) -> Result<AuditHash, StorageError> {
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(chain.head())
+}
+
+/// Visits the tables whose records the digest covers one by one, starting at `from`.
+fn for_each_digested(
+    source: &impl ReadSource,
+    from: Table,
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
+) -> Result<(), StorageError> {
+    if for_each_record(source, from, Table::Policies, &mut visit)?.is_continue() {
+        let _ended = for_each_record(source, Table::Corrections, Table::Corrections, visit)?;
+    }
+    Ok(())
 }
 
 fn for_each_record(

@@ -8,13 +8,13 @@ use rocksdb::{DB, DBPinnableSlice, DBRawIterator, ReadOptions, Snapshot};
 
 use super::{Generation, RefundsDue};
 use crate::domain::{
-    DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentName, Place, Policy, Refund, Series, SeriesCode,
-    StampNumber, Stamping, Totals,
+    Correction, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund,
+    Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::codec::{
-    corrupt, decode_meta, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
-    decode_totals,
+    corrupt, decode_correction, decode_meta, decode_order, decode_payment, decode_policy, decode_refund, decode_series,
+    decode_stamping, decode_totals,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -211,6 +211,14 @@ impl LedgerView for RocksView {
         }
         refunds_due(self.state(), after, limit, &self.0.watermarks)
     }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+        self::alias(self.state(), alias)
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
+        correction(self.state(), entry)
+    }
 }
 
 /// A source of reads: the live database or a RocksDB snapshot.
@@ -249,6 +257,14 @@ pub(super) fn payment(source: &impl ReadSource, name: &PaymentName) -> Result<Op
 
 pub(super) fn refund(source: &impl ReadSource, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
     source.find(&keys::refund(payment))?.map(|bytes| decode_refund(&bytes)).transpose()
+}
+
+pub(super) fn alias(source: &impl ReadSource, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+    source.find(&keys::alias(alias))?.map(|value| keys::decode_alias_value(&value)).transpose()
+}
+
+pub(super) fn correction(source: &impl ReadSource, entry: Place) -> Result<Option<Correction>, StorageError> {
+    source.find(&keys::correction(entry))?.map(|bytes| decode_correction(&bytes)).transpose()
 }
 
 pub(super) fn stamping(

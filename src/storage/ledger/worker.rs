@@ -21,11 +21,11 @@ use super::planted_losses;
 use super::scan::digest_of_database;
 use super::stored_values::StoredValues;
 use super::view::{self, PublishedState, RocksView, Watermarks};
-use super::{Generation, RecentDigests, RefundsDue};
+use super::{Generation, RecentDigests, RefundsDue, indexes};
 use crate::domain::ledger::Edit;
 use crate::domain::{
-    Change, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Overlay, Payment, PaymentName, Place, Policy, Refund,
-    Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
+    Change, Correction, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Overlay, Payment, PaymentId, PaymentName,
+    Place, Policy, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::limits;
 use crate::planted::Bug;
@@ -154,9 +154,11 @@ impl Worker {
         for entry in entries {
             check_contiguous(&meta, entry)?;
             let applied = apply_entry_to_stored(&mut overlay, &mut meta, entry, take_stored)?;
-            applied.records.iter().for_each(|record| batch.put(&record.key, &record.value));
+            for record in &applied.records {
+                if record.value.is_empty() { batch.delete(&record.key) } else { batch.put(&record.key, &record.value) }
+            }
             batch.put(&applied.audit.key, &applied.audit.value);
-            add_to_indexes(&mut batch, &applied.edits);
+            indexes::update(&mut batch, &applied.edits);
             edits.push(applied.edits);
             digests.push((entry.position.index, meta.digest));
             replies.push(applied.replies);
@@ -176,19 +178,18 @@ impl Worker {
 
     /// Updates the in-memory state with an edit that was just written.
     fn update_caches(&mut self, written: Edit) -> Result<(), StorageError> {
+        if let Some(Change::Refund(before)) = &written.before {
+            self.refunds_due.remove(before);
+        }
         match written.after {
             Change::Series(series) => drop(self.series.insert(series.code, series)),
             Change::Totals(totals) => self.totals = totals,
             Change::Order(order) => self.recent.order_written(order),
             Change::Payment(payment) => self.recent.payment_written(&self.generation, payment.name)?,
-            Change::Refund(refund) => {
-                let before = match &written.before {
-                    Some(Change::Refund(before)) => Some(before),
-                    _ => None,
-                };
-                self.refunds_due.update(before, &refund);
-            }
-            Change::Stamping(_) | Change::Policy(_) => {}
+            Change::Refund(refund) => self.refunds_due.add(&refund),
+            // The cache only knows which payments cannot exist, so a removal leaves it valid.
+            Change::PaymentRemoved(_) | Change::RefundRemoved(_) => {}
+            Change::Stamping(_) | Change::Policy(_) | Change::Correction(_) => {}
         }
         Ok(())
     }
@@ -294,36 +295,6 @@ fn load_series(db: &DB) -> Result<BTreeMap<SeriesCode, Series>, StorageError> {
     Ok(view::all_series(db)?.into_iter().map(|series| (series.code, series)).collect())
 }
 
-/// Updates one index at a time, because adjacent keys are cheaper to insert.
-fn add_to_indexes(batch: &mut WriteBatch, edits: &[Edit]) {
-    for edit in edits {
-        let Change::Order(order) = &edit.after else { continue };
-        let waited = matches!(&edit.before, Some(Change::Order(before)) if before.is_awaiting_payment());
-        match (waited, order.is_awaiting_payment()) {
-            (false, true) => batch.put(keys::expiry(order.expires_at, order.id), []),
-            (true, false) => batch.delete(keys::expiry(order.expires_at, order.id)),
-            _ => {}
-        }
-    }
-    for edit in edits {
-        let Change::Order(order) = &edit.after else { continue };
-        let had_stamps = matches!(&edit.before, Some(Change::Order(before)) if before.issue().is_some());
-        if let Some(issue) = order.issue().filter(|_| !had_stamps) {
-            batch.put(keys::holder(order.series, issue.first), keys::holder_value(order.id, order.quantity.get()));
-        }
-    }
-    for edit in edits {
-        match &edit.after {
-            Change::Refund(refund) if refund.settled.is_some() => batch.delete(keys::refund_due(refund.due)),
-            Change::Refund(refund) => batch.put(keys::refund_due(refund.due), keys::refund(&refund.payment)),
-            Change::Stamping(stamping) => {
-                batch.put(keys::document(stamping.series, stamping.number), stamping.document.as_bytes());
-            }
-            Change::Series(_) | Change::Order(_) | Change::Payment(_) | Change::Policy(_) | Change::Totals(_) => {}
-        }
-    }
-}
-
 /// The ledger before an apply: the database and the writer's in-memory state.
 struct WriterView<'a> {
     db: &'a DB,
@@ -391,5 +362,13 @@ impl LedgerView for WriterView<'_> {
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
         view::refunds_due(self.db, after, limit, self.passed)
+    }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+        view::alias(self.db, alias)
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
+        view::correction(self.db, entry)
     }
 }

@@ -1,6 +1,8 @@
 //! Conversion of audit records to ledger events: the commands that took effect, in log order.
 
-use crate::domain::{Command, Outcome, PaymentOutcome};
+use std::iter::once;
+
+use crate::domain::{Command, OrderId, Outcome, PaymentName, PaymentOutcome, ReversedPayment, Rupiah};
 use crate::proto::admin;
 use crate::proto::admin::ledger_event::Event;
 use crate::storage::audit::{AuditRecord, AuditedCommand};
@@ -37,21 +39,19 @@ fn command_events(audited: &AuditedCommand) -> Vec<Event> {
             })
         }
         (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(outcome)) => {
-            let serials = match outcome {
-                PaymentOutcome::Applied(range) => Some(wire::serial_range(range, Vec::new())),
-                _ => None,
-            };
-            Event::PaymentRecorded(admin::PaymentRecorded {
-                payment: Some(wire::payment_name(payment)),
-                order_id: order.to_string(),
-                amount_idr: wire::idr(*amount),
-                outcome: wire::payment_outcome(outcome).into(),
-                serials,
-            })
+            payment_recorded(payment, *order, *amount, Rupiah::ZERO, outcome)
+        }
+        (Command::RecordDetailedPayment { payment, order, amount, details }, Outcome::PaymentRecorded(outcome)) => {
+            payment_recorded(payment, *order, *amount, details.fee, outcome)
+        }
+        (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
+        (_, Outcome::EntryCorrected(correction)) => {
+            let voided = correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
+            return once(Event::EntryCorrected(wire::correction(correction))).chain(voided).collect();
         }
         (Command::CancelOrder { order }, _) => Event::OrderCancelled(order_ended(order)),
-        (Command::VoidOrder { order }, Outcome::OrderVoided { refund }) => {
-            Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: wire::idr(*refund) })
+        (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
+            order_voided(*order, *refund)
         }
         (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number }) => {
             Event::DocumentStamped(admin::DocumentStamped {
@@ -77,6 +77,40 @@ fn command_events(audited: &AuditedCommand) -> Vec<Event> {
     vec![event]
 }
 
-fn order_ended(order: &crate::domain::OrderId) -> admin::OrderEnded {
+fn payment_recorded(payment: &PaymentName, order: OrderId, amount: Rupiah, fee: Rupiah, outcome: &PaymentOutcome) -> Event {
+    let serials = match outcome {
+        PaymentOutcome::Applied(range) => Some(wire::serial_range(range, Vec::new())),
+        _ => None,
+    };
+    Event::PaymentRecorded(admin::PaymentRecorded {
+        payment: Some(wire::payment_name(payment)),
+        order_id: order.to_string(),
+        amount_idr: wire::idr(amount),
+        outcome: wire::payment_outcome(outcome).into(),
+        serials,
+        fee_idr: wire::idr(fee),
+    })
+}
+
+/// Also reports the effects by their own events, for consumers that do not know reversals.
+fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
+    let ReversedPayment { payment, order, reversal } = reversed;
+    let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));
+    let settled = reversal.settles_refund.then(|| {
+        Event::RefundSettled(admin::SettleRefundRequest {
+            gateway: payment.gateway.to_string(),
+            payment_id: payment.payment_id.to_string(),
+            amount_idr: wire::idr(reversal.refund_part),
+            reference: reversal.reference.to_string(),
+        })
+    });
+    once(Event::PaymentReversed(wire::reversed_payment(reversed))).chain(voided).chain(settled).collect()
+}
+
+fn order_voided(order: OrderId, refund: Rupiah) -> Event {
+    Event::OrderVoided(admin::OrderVoided { order_id: order.to_string(), refund_idr: wire::idr(refund) })
+}
+
+fn order_ended(order: &OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order.to_string() }
 }

@@ -47,8 +47,9 @@ pub(crate) fn send_scan(
             Change::Refund(refund) => Item::Refund(wire::refund(&refund)),
             Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
-            // The header already has the totals.
-            Change::Totals(_) => return ControlFlow::Continue(()),
+            Change::Correction(correction) => Item::Correction(wire::correction(&correction)),
+            // The header already has the totals, and a scan has no removals.
+            Change::Totals(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => return ControlFlow::Continue(()),
         };
         sent = send(item);
         if sent.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }

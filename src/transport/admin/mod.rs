@@ -11,6 +11,7 @@ pub(super) mod exports;
 mod keys;
 pub mod members;
 pub mod pagination;
+mod payments;
 mod serial_keys;
 mod service;
 pub(super) mod status;

@@ -59,6 +59,7 @@ pub(crate) async fn status(
         ledger_differs: status.ledger_differs().is_some(),
         other_serial_key: !handler.missing_keys().is_empty(),
         installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
+        level: status.level.0,
         ..admin::GetStatusResponse::default()
     }
 }

@@ -90,6 +90,8 @@ reasons! {
     PaymentIdReused "PAYMENT_ID_REUSED" AlreadyExists None;
     RefundReused "REFUND_REUSED" AlreadyExists None;
     PolicyVersionReused "POLICY_VERSION_REUSED" AlreadyExists None;
+    ReversalReused "REVERSAL_REUSED" AlreadyExists None;
+    CorrectionReused "CORRECTION_REUSED" AlreadyExists None;
     SerialKeyReused "SERIAL_KEY_REUSED" AlreadyExists None;
     OtherSerialKey "OTHER_SERIAL_KEY" FailedPrecondition None;
     SerialKeyMissing "SERIAL_KEY_MISSING" FailedPrecondition None;
@@ -107,8 +109,12 @@ reasons! {
     VoidWindowClosed "VOID_WINDOW_CLOSED" FailedPrecondition None;
     RefundAmountWrong "REFUND_AMOUNT_WRONG" FailedPrecondition None;
     PolicyVersionSkipped "POLICY_VERSION_SKIPPED" FailedPrecondition None;
-    // Reads.
     PaymentUnknown "PAYMENT_UNKNOWN" NotFound None;
+    EntryUnknown "ENTRY_UNKNOWN" NotFound None;
+    PaymentReversed "PAYMENT_REVERSED" FailedPrecondition None;
+    RefundSettled "REFUND_SETTLED" FailedPrecondition None;
+    ReversalTooLarge "REVERSAL_TOO_LARGE" FailedPrecondition None;
+    ReversalsFull "REVERSALS_FULL" FailedPrecondition None;
     // Admin calls.
     AlreadyInitialized "ALREADY_INITIALIZED" FailedPrecondition None;
     MembersInvalid "MEMBERS_INVALID" FailedPrecondition None;
@@ -234,6 +240,14 @@ impl Failure {
             Refusal::VoidWindowClosed => Reason::VoidWindowClosed,
             Refusal::RefundAmountWrong => Reason::RefundAmountWrong,
             Refusal::PolicyVersionSkipped => Reason::PolicyVersionSkipped,
+            Refusal::ReversalReused { .. } => Reason::ReversalReused,
+            Refusal::CorrectionReused { .. } => Reason::CorrectionReused,
+            Refusal::PaymentUnknown => Reason::PaymentUnknown,
+            Refusal::EntryUnknown => Reason::EntryUnknown,
+            Refusal::PaymentReversed => Reason::PaymentReversed,
+            Refusal::RefundSettled => Reason::RefundSettled,
+            Refusal::ReversalTooLarge => Reason::ReversalTooLarge,
+            Refusal::ReversalsFull => Reason::ReversalsFull,
         };
         Self { field: refusal.field().map(str::to_owned), receipt, ..Self::new(reason, refusal.to_string()) }
     }

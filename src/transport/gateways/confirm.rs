@@ -1,19 +1,22 @@
 //! Checks of an authentic notification against the ledger, and against the gateway's current
 //! status.
 
+use std::time::Duration;
+
 use tokio::time::Instant;
 
 use super::http::WebhookServer;
-use super::midtrans::ChargeStatus;
+use super::midtrans::{ChargeStatus, Confirmed};
 use super::response::WebhookResponse;
 use super::{Notification, Outcome, ReportedStatus};
 use crate::consensus::Consistency;
-use crate::domain::{Command, LedgerView, PaymentId, PaymentName};
+use crate::domain::payment::ids;
+use crate::domain::{Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah};
 use crate::limits::MIDTRANS_STATUS_TIMEOUT;
 use crate::transport::errors::Failure;
 use crate::transport::ledger_node::LedgerNode;
 
-fn left(deadline: Instant) -> std::time::Duration {
+pub(super) fn left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
@@ -28,9 +31,8 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Result<(), WebhookResponse> {
         let Some(ours) = notification.extends.filter(|_| notification.told != ReportedStatus::NotYet) else { return Ok(()) };
         // A clerk records a Midtrans payment under the merchant's id itself.
-        let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref()).and_then(|(charge, name)| {
-            Some(PaymentName { gateway: name.gateway.clone(), payment_id: PaymentId::new(&charge.order_id).ok()? })
-        });
+        let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref());
+        let by_hand = by_hand.and_then(|(charge, name)| Some(name.with_id(PaymentId::new(&charge.order_id).ok()?)));
         let names = [notification.about.payment.clone(), by_hand];
         let look_up = move |view: &N::View| {
             let recorded = names.iter().flatten().find_map(|name| view.payment(name).transpose()).transpose()?;
@@ -44,10 +46,13 @@ impl<N: LedgerNode> WebhookServer<N> {
         let about = &mut notification.about;
         (about.order, about.payment) =
             (Some(ours), recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take()));
-        let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) = &mut notification.told else { return Ok(()) };
-        (*order, *payment) = (ours, about.payment.clone().unwrap_or_else(|| payment.clone()));
+        if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) = &mut notification.told {
+            (*order, *payment) = (ours, about.payment.clone().unwrap_or_else(|| payment.clone()));
+        } else if notification.reversal.is_none() {
+            return Ok(());
+        }
         let is_ambiguous = notification.charge.as_ref().is_some_and(|charge| charge.is_ambiguous);
-        if is_ambiguous && recorded.is_none() && self.midtrans_status.is_none() {
+        if is_ambiguous && recorded.is_none() && self.midtrans.status.is_none() {
             let why = "its signature also fits another order_id, status and amount, so only GET Status can confirm it: set \
                        gateways.midtrans_status_url, or check it at Midtrans and record it by hand";
             return Err(WebhookResponse::new(Outcome::Unknown, Some(why.to_owned())));
@@ -56,24 +61,55 @@ impl<N: LedgerNode> WebhookServer<N> {
     }
 
     /// Asks Midtrans, if that is configured. The wait for it does not count against `deadline`.
-    async fn current_status(
+    pub(super) async fn current_status(
         &self,
         notification: &Notification,
         deadline: &mut Instant,
     ) -> Option<Result<ChargeStatus, String>> {
-        let (status, charge) = self.midtrans_status.as_ref().zip(notification.charge.as_ref())?;
+        let (status, charge) = self.midtrans.status.as_ref().zip(notification.charge.as_ref())?;
         let (secrets, begun) = (self.secrets.load_full(), Instant::now());
         let current = status.query(charge, &secrets.midtrans, begun + MIDTRANS_STATUS_TIMEOUT).await;
         *deadline += begun.elapsed();
-        Some(current)
+        Some(match current {
+            // Without aliases, nothing would keep that transaction from confirming a second payment.
+            Ok(ChargeStatus::Paid(Confirmed { sole_link: Some(_), .. })) if !self.has_level_one() => Ok(ChargeStatus::NotFound),
+            current => current,
+        })
     }
 
-    /// Checks that the charge is still paid. A payment that is already in the ledger needs no
-    /// confirmation, because it is only replayed.
-    pub(super) async fn confirm(&self, notification: &Notification, deadline: &mut Instant) -> Result<(), WebhookResponse> {
-        let (outcome, why) = match self.current_status(notification, deadline).await {
-            None | Some(Ok(ChargeStatus::Paid)) => return Ok(()),
-            Some(Ok(ChargeStatus::Reversed(words))) => return Err(reversed(&format!("notified as paid, but now {words}"))),
+    /// Returns the details that may be recorded with a notification's payment.
+    pub(super) fn trusted_details(&self, notification: &Notification, confirmed: Option<&Confirmed>) -> PaymentDetails {
+        let stated = notification.details.clone();
+        if notification.charge.is_none() {
+            return stated;
+        }
+        let unconfirmed = if stated.fee <= self.midtrans.unconfirmed_fee_max { stated.fee } else { Rupiah::ZERO };
+        let fee = confirmed.and_then(|confirmed| confirmed.fee).unwrap_or(unconfirmed);
+        PaymentDetails { fee, exclusive_id: confirmed.and_then(|confirmed| confirmed.sole_link.clone()), ..stated }
+    }
+
+    /// Records a payment unless Midtrans says that it is not paid. A payment that is already in the
+    /// ledger needs no confirmation, because it is only replayed.
+    pub(super) async fn handle_paid(
+        &self,
+        command: Command,
+        notification: &Notification,
+        mut deadline: Instant,
+    ) -> Result<WebhookResponse, WebhookResponse> {
+        let record = async |confirmed: Option<&Confirmed>, deadline| {
+            self.record(vec![self.with_details(command.clone(), self.trusted_details(notification, confirmed))], deadline).await
+        };
+        let (outcome, why) = match self.current_status(notification, &mut deadline).await {
+            None => return Ok(record(None, deadline).await),
+            Some(Ok(ChargeStatus::Paid(confirmed))) if confirmed.returned.is_none() => {
+                return Ok(record(Some(&confirmed), deadline).await);
+            }
+            Some(Ok(ChargeStatus::Paid(confirmed))) => {
+                return self
+                    .reverse_confirmed("notified as paid, but the money has gone back", notification, &confirmed, deadline)
+                    .await;
+            }
+            Some(Ok(ChargeStatus::Ended(words, _))) => return Err(reversed(&format!("notified as paid, but now {words}"))),
             Some(Ok(ChargeStatus::NotPaid(words))) => {
                 (Outcome::Unknown, format!("notified as paid, but GET Status reports {words}"))
             }
@@ -82,39 +118,23 @@ impl<N: LedgerNode> WebhookServer<N> {
             }
             Some(Err(why)) => (Outcome::Unavailable, why),
         };
-        match self.is_recorded(notification, *deadline).await {
-            Ok(true) => Ok(()),
-            Ok(false) => Err(WebhookResponse::new(outcome, Some(why))),
+        match self.find_payment(notification.about.payment.as_slice(), deadline).await {
+            Ok(Some(_)) => Ok(record(None, deadline).await),
+            Ok(None) => Err(WebhookResponse::new(outcome, Some(why))),
             Err(_) => Err(WebhookResponse::new(Outcome::Unavailable, Some(why))),
         }
     }
 
-    async fn is_recorded(&self, notification: &Notification, deadline: Instant) -> Result<bool, Failure> {
-        let Some(payment) = notification.about.payment.clone() else { return Ok(false) };
-        let (_, found) =
-            self.handler.read(Consistency::Linearizable, left(deadline), move |view| view.payment(&payment)).await?;
-        Ok(found.is_some())
-    }
-
-    /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway
-    /// says that it is paid: then only an earlier attempt has ended.
-    pub(super) async fn handle_ended(
-        &self,
-        words: &str,
-        notification: &Notification,
-        mut deadline: Instant,
-    ) -> Result<WebhookResponse, WebhookResponse> {
-        if notification.about.payment.is_none() {
-            return Err(WebhookResponse::new(Outcome::Unknown, Some(format!("{words} does not identify a payment"))));
-        }
-        let is_reversed = self.is_recorded(notification, deadline).await.map_err(unavailable)?
-            && self.current_status(notification, &mut deadline).await != Some(Ok(ChargeStatus::Paid));
-        Ok(if is_reversed { reversed(words) } else { WebhookResponse::new(Outcome::Ignored, None) })
+    /// Returns the payment that the first known one of `names` means.
+    pub(super) async fn find_payment(&self, names: &[PaymentName], deadline: Instant) -> Result<Option<Payment>, Failure> {
+        let names = names.to_vec();
+        let look_up = move |view: &N::View| names.iter().find_map(|name| ids::find(view, name).transpose()).transpose();
+        Ok(self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?.1)
     }
 }
 
 pub(super) fn reversed(words: &str) -> WebhookResponse {
-    WebhookResponse::new(Outcome::Reversed, Some(format!("{words}: reconcile with the gateway's records")))
+    WebhookResponse::new(Outcome::Reversed, Some(format!("{words}: nothing was recorded, so check it at the gateway")))
 }
 
 pub(super) fn unavailable(failure: Failure) -> WebhookResponse {

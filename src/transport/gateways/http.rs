@@ -12,7 +12,7 @@
 //! | 200 | `recorded`, `refund_due` | the payment is in the ledger: stamps were issued, or a refund is due |
 //! | 200 | `replayed` | the payment was already in the ledger |
 //! | 200 | `ignored` | authentic, but a test, or an unpaid or pending charge that is not in the ledger |
-//! | 200 | `reversed` | authentic, and the gateway reversed the payment: nothing is recorded, needs review |
+//! | 200 | `reversed` | the gateway took money back: recorded if there is a `reversal`, else it needs review |
 //! | 400 | `malformed` | not a valid notification, from any sender: `message` names the field |
 //! | 400 | `unusable` | authentic, but the ledger cannot accept it: money may have arrived, needs review |
 //! | 401 | `forged` | not signed for this merchant |
@@ -45,21 +45,20 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::confirm::{reversed, unavailable};
-use super::midtrans_status::StatusClient;
+use super::confirm::{left, unavailable};
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, Gateways, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets, Source,
-    WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, Gateways, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets,
+    Source, StatusClient, WebhookMetrics, connections, midtrans, xendit,
 };
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, FeatureLevel, Role};
+use crate::domain::{self, Caller, Command, Credential, FeatureLevel, PaymentDetails, Role, Rupiah};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::CallKind;
 use crate::transport::connection::listener::Listener;
-use crate::transport::errors::{Effect, Failure, Reason};
+use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::wire;
@@ -67,8 +66,8 @@ use crate::transport::wire;
 pub(super) struct WebhookServer<N> {
     pub(super) handler: Handler<N>,
     pub(super) secrets: SharedSecrets,
-    pub(super) midtrans_status: Option<StatusClient>,
-    metrics: Arc<WebhookMetrics>,
+    pub(super) midtrans: MidtransSettings,
+    pub(super) metrics: Arc<WebhookMetrics>,
 }
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
@@ -80,8 +79,10 @@ pub async fn serve_webhooks<N: LedgerNode>(
     stop: watch::Receiver<bool>,
 ) {
     let secrets = SharedSecrets::new(Arc::new(gateways.secrets).into());
-    let midtrans_status = gateways.midtrans_status.as_deref().map(StatusClient::through_proxy);
-    serve_with_shared_secrets(listener, handler, secrets, midtrans_status, metrics, stop).await;
+    let status = gateways.midtrans_status.as_deref().map(StatusClient::through_proxy);
+    let midtrans =
+        MidtransSettings { status, unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT), polling: None };
+    serve_with_shared_secrets(listener, handler, secrets, midtrans, metrics, stop).await;
 }
 
 /// Like [`serve_webhooks`], but authenticates each notification with the secrets of that moment.
@@ -89,20 +90,24 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     listener: impl Into<Listener>,
     handler: Handler<N>,
     secrets: SharedSecrets,
-    midtrans_status: Option<StatusClient>,
+    midtrans: MidtransSettings,
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
     let (counted, mut bounds) = (Arc::clone(&metrics), connections::LIMITS);
-    if midtrans_status.is_some() {
+    if midtrans.status.is_some() {
         bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
     }
+    let server = Arc::new(WebhookServer { handler, secrets, midtrans, metrics });
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
         .fallback(unknown_path::<N>)
-        .with_state(Arc::new(WebhookServer { handler, secrets, midtrans_status, metrics }));
-    connections::serve(listener, router, bounds, counted, stop).await;
+        .with_state(Arc::clone(&server));
+    tokio::select! {
+        () = connections::serve(listener, router, bounds, counted, stop) => {}
+        () = server.poll() => {}
+    }
 }
 
 async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
@@ -180,7 +185,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         &self,
         notification: &mut Notification,
         key: &SerialKey,
-        mut deadline: Instant,
+        deadline: Instant,
     ) -> Result<WebhookResponse, WebhookResponse> {
         // With the wrong key, this node would derive a different id and record the payment twice.
         if notification.about.order.is_some_and(ForeignIds::may_include) {
@@ -188,23 +193,35 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
         self.find_extended_order(notification, deadline).await?;
         Ok(match notification.told.clone() {
-            ReportedStatus::Paid(command) => {
-                self.confirm(notification, &mut deadline).await?;
-                self.record(command, deadline).await
-            }
+            ReportedStatus::Paid(command) => self.handle_paid(command, notification, deadline).await?,
             ReportedStatus::NotYet => WebhookResponse::new(Outcome::Ignored, None),
             ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await?,
-            ReportedStatus::Reversed(words) => reversed(&words),
+            ReportedStatus::Reversed(words) => self.handle_reversed(&words, notification, deadline).await?,
             ReportedStatus::Unknown(words) => {
                 WebhookResponse::new(Outcome::Unknown, Some(format!("{words} is not recognised")))
             }
         })
     }
 
-    async fn record(&self, command: Command, deadline: Instant) -> WebhookResponse {
+    /// Whether the ledger takes callers, fees, aliases and reversals.
+    pub(super) fn has_level_one(&self) -> bool {
+        self.handler.node().level() >= FeatureLevel::ONE
+    }
+
+    /// Adds the details to a `RecordPayment`, if the ledger takes them.
+    pub(super) fn with_details(&self, command: Command, details: PaymentDetails) -> Command {
+        match command {
+            Command::RecordPayment { payment, order, amount } if self.has_level_one() => {
+                Command::record_payment(payment, order, amount, details)
+            }
+            command => command,
+        }
+    }
+
+    /// Commits the commands of one notification in one log entry.
+    pub(super) async fn record(&self, commands: Vec<Command>, deadline: Instant) -> WebhookResponse {
         let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else { return self.shed() };
-        let within = deadline.saturating_duration_since(Instant::now());
-        let committed = self.commit(self.signed(command), within);
+        let committed = self.commit(commands.into_iter().map(|command| self.signed(command)).collect(), left(deadline));
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
             // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
             let unawaited = timeout_at(Instant::now(), committed).await;
@@ -213,27 +230,34 @@ impl<N: LedgerNode> WebhookServer<N> {
         committed.await
     }
 
-    /// Marks a payment as coming from a signed notice, once the log has room for that.
+    /// Marks a command as coming from a signed notice, once the log has room for that.
     fn signed(&self, command: Command) -> Command {
-        let Command::RecordPayment { payment, .. } = &command else { return command };
+        let (Command::RecordPayment { payment, .. }
+        | Command::RecordDetailedPayment { payment, .. }
+        | Command::ReversePayment { payment, .. }) = &command
+        else {
+            return command;
+        };
         match Caller::new(Role::Gateway, payment.gateway.as_str(), Credential::SignedNotice) {
-            Ok(gateway) if self.handler.node().level() >= FeatureLevel::ONE => command.given_by(gateway),
+            Ok(gateway) if self.has_level_one() => command.given_by(gateway),
             _ => command,
         }
     }
 
-    async fn commit(&self, command: Command, within: Duration) -> WebhookResponse {
-        let (reply, term) = match self.handler.submit(vec![command], within).await {
-            Ok(submitted) => (submitted.replies.into_iter().next(), submitted.term),
-            Err(failure) => return WebhookResponse::from_failure(Outcome::Unavailable, failure),
+    /// Responds with the first refusal, or else with the last command's result.
+    pub(super) async fn commit(&self, commands: Vec<Command>, within: Duration) -> WebhookResponse {
+        let submitted = match self.handler.submit(commands, within).await {
+            Ok(submitted) => submitted,
+            Err(failure) => return unavailable(failure),
         };
-        let Some(reply) = reply else { return unexpected_reply() };
+        let refused = submitted.replies.iter().find(|reply| matches!(reply.outcome, domain::Outcome::Refused(_)));
+        let Some(reply) = refused.or(submitted.replies.last()) else { return unexpected_reply() };
         match &reply.outcome {
-            domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, &reply, term),
+            domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, reply, submitted.term),
+            domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply),
             domain::Outcome::Refused(refusal) => {
-                let failure = Failure::refused(*refusal, Some(wire::receipt(reply.place, reply.replayed, term)));
-                debug_assert!(failure.reason == Reason::PaymentIdReused && failure.reason.effect() == Effect::None);
-                WebhookResponse::from_failure(Outcome::Conflict, failure)
+                let receipt = wire::receipt(reply.place, reply.replayed, submitted.term);
+                WebhookResponse::from_failure(Outcome::Conflict, Failure::refused(*refusal, Some(receipt)))
             }
             _ => unexpected_reply(),
         }

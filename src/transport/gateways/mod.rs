@@ -16,8 +16,9 @@ mod connections;
 mod fields;
 pub mod http;
 pub mod midtrans;
-mod midtrans_status;
+mod poll;
 mod response;
+mod reverse;
 pub mod xendit;
 
 use std::fmt;
@@ -26,12 +27,13 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 
 use crate::counters::Counter;
-use crate::domain::{Command, OrderId, PaymentName};
+use crate::domain::{Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
 use crate::transport::errors::Failure;
 
 pub use fields::ForeignIds;
 pub(crate) use fields::{parse_extended_order, parse_own_order};
-pub use midtrans_status::StatusClient;
+pub use midtrans::StatusClient;
+pub use poll::Polling;
 
 #[doc(hidden)]
 pub use crate::aliases::transport_gateways::*;
@@ -46,6 +48,20 @@ pub struct Notification {
     /// The order id with which the merchant's id begins, if something was appended to it. If that
     /// order exists, it replaces the derived one in `about` and `told`.
     pub extends: Option<OrderId>,
+    /// The fee and the further ids of a paid notification, as it states them.
+    pub details: PaymentDetails,
+    /// Set if it is [`ReportedStatus::Reversed`] and says enough to be recorded.
+    pub reversal: Option<ReportedReversal>,
+}
+
+/// A refund or chargeback that a gateway reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReportedReversal {
+    /// The ids by which it may name its payment, the most specific first.
+    pub names: Vec<PaymentName>,
+    pub reference: SettlementReference,
+    pub kind: ReversalKind,
+    pub amount: ReversedAmount,
 }
 
 /// Ids that the ledger has, or would have, for the subject of a notification. They are short and
@@ -67,7 +83,7 @@ pub enum ReportedStatus {
     NotYet,
     /// Ended unpaid. The ledger knows whether it was paid earlier.
     Ended(String),
-    /// The gateway took the money back from the merchant. The ledger has no command for that.
+    /// The gateway took the money back from the merchant.
     Reversed(String),
     /// An unrecognised status.
     Unknown(String),
@@ -153,6 +169,16 @@ pub struct Gateways {
     pub midtrans_status: Option<String>,
 }
 
+/// How the notifications of Midtrans are checked.
+pub struct MidtransSettings {
+    /// Asked before anything is recorded.
+    pub status: Option<StatusClient>,
+    /// The largest fee that is taken from a notification's unsigned fields.
+    pub unconfirmed_fee_max: Rupiah,
+    /// Needs `status`.
+    pub polling: Option<Polling>,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Source {
     Midtrans,
@@ -191,10 +217,12 @@ pub enum Outcome {
     Conflict,
     Unavailable,
     NotConfigured,
+    /// Its response says `reversed`, but it needs no operator.
+    ReversalRecorded,
 }
 
 impl Outcome {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Recorded,
         Self::RefundDue,
         Self::Replayed,
@@ -208,6 +236,7 @@ impl Outcome {
         Self::Conflict,
         Self::Unavailable,
         Self::NotConfigured,
+        Self::ReversalRecorded,
     ];
 
     #[must_use]
@@ -226,6 +255,7 @@ impl Outcome {
             Self::Conflict => "conflict",
             Self::Unavailable => "unavailable",
             Self::NotConfigured => "not_configured",
+            Self::ReversalRecorded => "reversal_recorded",
         }
     }
 }
@@ -241,6 +271,11 @@ pub struct WebhookMetrics {
     pub turned_away: Counter,
     /// Idle or slow connections that were closed because the port was full.
     pub made_room: Counter,
+    /// Orders about which Midtrans was asked before their expiry, by what it said.
+    pub polled_paid: Counter,
+    pub polled_unpaid: Counter,
+    /// Such questions that got no answer, or whose payment could not be recorded.
+    pub polls_failed: Counter,
 }
 
 impl WebhookMetrics {

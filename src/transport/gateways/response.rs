@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
 use super::{NotificationIds, Outcome};
-use crate::domain::{PaymentOutcome, Reply};
+use crate::domain::{PaymentOutcome, Reply, ReversedPayment};
 use crate::limits;
 use crate::transport::errors::Failure;
 use crate::transport::wire;
@@ -49,8 +49,26 @@ impl WebhookResponse {
         Self { extra: Some(("payment", told)), ..Self::new(outcome, why) }
     }
 
-    pub(super) fn about(self, about: NotificationIds) -> Self {
-        Self { about, ..self }
+    /// Builds the response for a reversal that is in the ledger.
+    pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply) -> Self {
+        let ReversedPayment { payment, order, reversal } = reversed;
+        let [amount, refund_part, loss] = [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
+        let told = json!({
+            "kind": reversal.kind.name(), "amount_idr": amount, "refund_part_idr": refund_part,
+            "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed,
+        });
+        let (kind, stamps) = (reversal.kind.name(), reversal.stamps_voided);
+        let what =
+            format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {stamps} stamps are void, Rp{loss} is lost");
+        let about = NotificationIds { payment: Some(payment.clone()), order: Some(*order), transaction: None };
+        Self { about, extra: Some(("reversal", told)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
+    }
+
+    /// Adds the ids that the response does not have yet.
+    pub(super) fn about(mut self, about: NotificationIds) -> Self {
+        let (payment, order) = (self.about.payment.take().or(about.payment), self.about.order.or(about.order));
+        Self { about: NotificationIds { payment, order, transaction: about.transaction }, ..self }
     }
 
     /// Logs the outcome with the ledger's ids, by which an operator finds the payment here and at
@@ -83,7 +101,8 @@ impl WebhookResponse {
 
     pub(super) fn into_http(self) -> Response {
         let status = status_of(self.outcome);
-        let mut body = json!({ "outcome": self.outcome.name() });
+        let outcome = if self.outcome == Outcome::ReversalRecorded { Outcome::Reversed } else { self.outcome };
+        let mut body = json!({ "outcome": outcome.name() });
         if let Some(message) = self.message {
             body["message"] = message.into();
         }
@@ -111,7 +130,8 @@ impl WebhookResponse {
 
 fn status_of(outcome: Outcome) -> StatusCode {
     match outcome {
-        Outcome::Recorded | Outcome::RefundDue | Outcome::Replayed | Outcome::Ignored | Outcome::Reversed => StatusCode::OK,
+        Outcome::Recorded | Outcome::RefundDue | Outcome::Replayed | Outcome::Ignored => StatusCode::OK,
+        Outcome::Reversed | Outcome::ReversalRecorded => StatusCode::OK,
         Outcome::Malformed | Outcome::Unusable => StatusCode::BAD_REQUEST,
         Outcome::Forged => StatusCode::UNAUTHORIZED,
         Outcome::NotConfigured => StatusCode::NOT_FOUND,

@@ -259,6 +259,8 @@ impl<N: LedgerNode> Handler<N> {
             | Outcome::SerialsSkipped(_)
             | Outcome::SerialKeyRotated
             | Outcome::RefundSettled
+            | Outcome::PaymentReversed(_)
+            | Outcome::EntryCorrected(_)
             | Outcome::PolicySet => Err(unexpected_reply()),
         }
     }

@@ -105,6 +105,14 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
         ],
     ),
     (
+        "stampede.admin.v1.PaymentService",
+        &[
+            ("ReversePayment", Roles(&[Gateway, Clerk])),
+            ("CorrectEntry", Roles(&[Clerk])),
+            ("VoidForSellerFault", Roles(&[Clerk])),
+        ],
+    ),
+    (
         "stampede.admin.v1.KeyService",
         &[("CreateKey", ADMIN), ("ListKeys", AUDITOR), ("RevokeKey", ADMIN), ("RevokeCertificate", ADMIN)],
     ),

@@ -65,7 +65,7 @@ impl PaymentFilter {
             return Ok(None);
         }
         let refund = view.refund(&payment.name)?;
-        Ok(matches_any(&self.states, wire::payment_state(refund.as_ref())).then_some((payment, refund)))
+        Ok(matches_any(&self.states, wire::payment_state_of(&payment, refund.as_ref())).then_some((payment, refund)))
     }
 
     fn matches_account<V: LedgerView>(&self, view: &V, payment: &Payment) -> Result<bool, V::Error> {

@@ -5,11 +5,14 @@
 
 pub mod deadline;
 pub mod filters;
+mod payments;
 pub mod validate;
 
+pub use payments::{correction, payment_state_of, reversed_payment};
+
 use crate::domain::{
-    Command, KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund,
-    RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
+    Command, KeyCheck, Order, OrderState, Payment, PaymentDetails, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms,
+    Refund, RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
 };
 use crate::proto::{admin, v1};
 
@@ -106,6 +109,7 @@ pub fn order(order: &Order, codes: Vec<String>) -> v1::Order {
         paid_by: issue.map(|issue| payment_name(&issue.paid_by)),
         issued_at_ms: issue.map_or(0, |issue| ms(issue.at.0)),
         stamped: order.stamped(),
+        revoked: order.revoked_stamps(),
     }
 }
 
@@ -121,6 +125,10 @@ pub fn payment(payment: &Payment, refund: Option<v1::Refund>) -> v1::Payment {
         recorded: Some(position(payment.recorded)),
         recorded_at_ms: ms(payment.recorded_at.0),
         refund,
+        fee_idr: idr(payment.fee),
+        aliases: payment.aliases.iter().map(ToString::to_string).collect(),
+        reversals: payment.reversals.iter().map(payments::reversal).collect(),
+        lost_idr: idr(payment.lost),
     }
 }
 
@@ -134,6 +142,7 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         RefundReason::WrongAmount => v1::RefundReason::WrongAmount,
         RefundReason::NoStock => v1::RefundReason::NoStock,
         RefundReason::Void => v1::RefundReason::Void,
+        RefundReason::SellerFault => v1::RefundReason::SellerFault,
     };
     let settled = refund.settled.as_ref().map(|settled| v1::Settlement {
         reference: settled.reference.as_str().to_owned(),
@@ -148,6 +157,7 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         due: Some(position(refund.due)),
         due_at_ms: ms(refund.due_at.0),
         settled,
+        returned_idr: idr(refund.returned),
     }
 }
 
@@ -220,6 +230,11 @@ pub fn totals(totals: &Totals) -> admin::Totals {
         refunded_idr: idr(totals.refunded),
         policy_version: totals.policy_version,
         restored_at_index: totals.restored_at_index,
+        fees_idr: idr(totals.fees),
+        reversed_idr: idr(totals.reversed),
+        lost_idr: idr(totals.lost),
+        reversals: totals.reversals,
+        corrections: totals.corrections,
     }
 }
 
@@ -247,12 +262,21 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             series_code: series.as_str().to_owned(),
             quantity: quantity.get(),
         }),
-        Command::RecordPayment { payment, order, amount } => Logged::RecordPayment(v1::RecordPaymentRequest {
-            gateway: payment.gateway.as_str().to_owned(),
-            payment_id: payment.payment_id.as_str().to_owned(),
-            order_id: order.to_string(),
-            amount_idr: idr(*amount),
-        }),
+        Command::RecordPayment { payment, order, amount } => {
+            Logged::RecordPayment(payments::record_request(payment, *order, *amount, &PaymentDetails::default()))
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            Logged::RecordPayment(payments::record_request(payment, *order, *amount, details))
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => {
+            Logged::ReversePayment(payments::reverse_request(payment, reference, *kind, *amount))
+        }
+        Command::CorrectEntry { payment, entry, reason } => {
+            Logged::CorrectEntry(payments::correct_request(payment, *entry, reason))
+        }
+        Command::VoidForSellerFault { order } => {
+            Logged::VoidForSellerFault(v1::VoidOrderRequest { order_id: order.to_string() })
+        }
         Command::CancelOrder { order } => Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() }),
         Command::VoidOrder { order } => Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() }),
         Command::StampDocument { order, document } => Logged::StampDocument(v1::StampDocumentRequest {

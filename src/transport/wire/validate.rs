@@ -11,8 +11,9 @@ use crate::consensus::Consistency;
 use crate::domain::names::InvalidValue;
 use crate::domain::series::SeriesTerms;
 use crate::domain::{
-    AccountId, Command, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId, PaymentId, PaymentName, Place, PolicyTerms,
-    Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId, PaymentDetails, PaymentId,
+    PaymentName, Place, PolicyTerms, Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference,
+    StampNumber,
 };
 use crate::limits;
 use crate::proto::{admin, v1};
@@ -73,11 +74,52 @@ pub fn place_order(request: &v1::PlaceOrderRequest) -> Result<Command, BadField>
 }
 
 pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, BadField> {
-    Ok(Command::RecordPayment {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    let (order, amount) = (order_id(&request.order_id)?, Rupiah::payment(request.amount_idr).field("amount_idr")?);
+    let negative = |_| BadField { field: "fee_idr", limit: Limit::Text("must not be negative") };
+    let exclusive_id = (!request.exclusive_id.is_empty()).then(|| PaymentId::new(&request.exclusive_id));
+    let details = PaymentDetails {
+        fee: Rupiah::from_idr(request.fee_idr.try_into().map_err(negative)?),
+        other_ids: request.other_ids.iter().map(|id| PaymentId::new(id)).collect::<Result<_, _>>().field("other_ids")?,
+        exclusive_id: exclusive_id.transpose().field("exclusive_id")?,
+    };
+    details.check(amount).map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
+    Ok(Command::record_payment(payment, order, amount, details))
+}
+
+pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command, BadField> {
+    use admin::reverse_payment_request::Amount;
+    Ok(Command::ReversePayment {
         payment: payment_name(&request.gateway, &request.payment_id)?,
-        order: order_id(&request.order_id)?,
-        amount: Rupiah::payment(request.amount_idr).field("amount_idr")?,
+        reference: SettlementReference::new(&request.reference).field("reference")?,
+        kind: match request.kind() {
+            v1::ReversalKind::Refund => ReversalKind::Refund,
+            v1::ReversalKind::Chargeback => ReversalKind::Chargeback,
+            v1::ReversalKind::Unspecified => {
+                return Err(BadField { field: "kind", limit: Limit::Text("must be REFUND or CHARGEBACK") });
+            }
+        },
+        amount: match request.amount {
+            Some(Amount::AmountIdr(idr)) => ReversedAmount::Part(Rupiah::payment(idr).field("amount_idr")?),
+            Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(Rupiah::payment(idr).field("total_idr")?),
+            None => ReversedAmount::Whole,
+        },
     })
+}
+
+pub fn correct_entry(request: &admin::CorrectEntryRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    let v1::Position { log_index, offset } =
+        request.entry.ok_or(BadField { field: "entry", limit: Limit::Text("is missing") })?;
+    Ok(Command::CorrectEntry {
+        payment,
+        entry: Place { log_index, offset },
+        reason: CorrectionReason::new(&request.reason).field("reason")?,
+    })
+}
+
+pub fn void_for_seller_fault(request: &v1::VoidOrderRequest) -> Result<Command, BadField> {
+    Ok(Command::VoidForSellerFault { order: order_id(&request.order_id)? })
 }
 
 pub fn cancel_order(request: &v1::CancelOrderRequest) -> Result<Command, BadField> {

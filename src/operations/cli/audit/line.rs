@@ -6,6 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::money;
 use crate::domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
 use crate::storage::access::AccessChange;
 use crate::storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
@@ -143,12 +144,13 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "series": series.as_str(),
             "quantity": quantity.get(),
         }),
-        Command::RecordPayment { payment, order, amount } => json!({
-            "command": "RECORD_PAYMENT",
-            "payment": payment.to_string(),
-            "order_id": order.to_string(),
-            "paid_idr": amount.as_idr(),
-        }),
+        Command::RecordPayment { payment, order, amount } => money::payment(payment, *order, *amount, None),
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            money::payment(payment, *order, *amount, Some(details))
+        }
+        Command::ReversePayment { payment, reference, kind, amount } => money::reverse(payment, reference, *kind, *amount),
+        Command::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
+        Command::VoidForSellerFault { order } => json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()}),
         Command::CancelOrder { order } => json!({"command": "CANCEL_ORDER", "order_id": order.to_string()}),
         Command::VoidOrder { order } => json!({"command": "VOID_ORDER", "order_id": order.to_string()}),
         Command::StampDocument { order, document } => json!({
@@ -204,6 +206,8 @@ fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Value>) {
             ("DOCUMENT_STAMPED", json!({"series": series.as_str(), "number": number.get()}))
         }
         Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
+        Outcome::PaymentReversed(reversed) => ("REVERSAL_RECORDED", money::reversed(reversed)),
+        Outcome::EntryCorrected(correction) => money::corrected(correction),
         Outcome::PolicySet => ("POLICY_SET", json!({})),
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
         Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),

@@ -2,6 +2,7 @@
 
 mod export;
 mod line;
+mod money;
 pub(super) mod progress;
 mod verify;
 

@@ -179,6 +179,9 @@ fn summary(verified: &Verified) -> Record {
                 ("held_idr", json!(totals.held.as_idr())),
                 ("refund_due_idr", json!(totals.refund_due().as_idr())),
                 ("refunded_idr", json!(totals.refunded.as_idr())),
+                ("fees_idr", json!(totals.fees.as_idr())),
+                ("reversed_idr", json!(totals.reversed.as_idr())),
+                ("lost_idr", json!(totals.lost.as_idr())),
                 ("verified", json!("chain, outcomes, money, serials")),
             ]);
         }

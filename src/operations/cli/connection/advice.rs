@@ -43,8 +43,18 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
             "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
         ),
         ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
-        ("PAYMENT_ID_REUSED", _) => {
-            (Code::Failed, "look it up with `stampede payment get`; a different payment needs a different --payment-id")
+        ("PAYMENT_ID_REUSED", _) => (
+            Code::Failed,
+            "see `stampede payment get`: another payment needs another --payment-id, and `stampede payment correct` undoes a wrong one",
+        ),
+        ("ENTRY_UNKNOWN", _) => {
+            (Code::NotFound, "`stampede payment get` shows the positions of the payment and its settlement")
+        }
+        ("REFUND_SETTLED", _) => {
+            (Code::Failed, "if the refund was not paid out, undo that with `stampede payment correct --settlement`")
+        }
+        ("REVERSAL_REUSED" | "CORRECTION_REUSED" | "PAYMENT_REVERSED" | "REVERSAL_TOO_LARGE" | "REVERSALS_FULL", _) => {
+            (Code::Failed, "nothing was changed; see `stampede payment get`")
         }
         ("PAYMENT_UNKNOWN", _) => {
             (Code::NotFound, "the payment was not recorded, or has a different id: see `stampede payment list`")

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use tonic::Streaming;
 
 use super::order::short_name;
+use super::payment::{correct, reverse};
 use crate::limits::WATCH_PROGRESS_INTERVAL;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
@@ -153,9 +154,11 @@ fn describe(event: &Event) -> (&'static str, Value) {
                 json!({"payment": format!("{}/{}", name.gateway, name.payment_id), "order_id": paid.order_id,
                     "amount_idr": paid.amount_idr, "outcome": short_name(paid.outcome().as_str_name(), "PAYMENT_OUTCOME_"),
                     "series": serials.map(|serials| &serials.series_code), "first_number": serials.map(|serials| serials.first_number),
-                    "stamps": serials.map(|serials| serials.quantity)}),
+                    "stamps": serials.map(|serials| serials.quantity), "fee_idr": paid.fee_idr}),
             )
         }
+        Event::PaymentReversed(reversed) => ("payment_reversed", Value::from_iter(reverse::describe(reversed.clone()))),
+        Event::EntryCorrected(correction) => ("entry_corrected", Value::from_iter(correct::describe(correction.clone()))),
         Event::OrderCancelled(order) => ("order_cancelled", json!({"order_id": order.order_id})),
         Event::OrderExpired(order) => ("order_expired", json!({"order_id": order.order_id})),
         Event::OrderVoided(order) => ("order_voided", json!({"order_id": order.order_id, "refund_due_idr": order.refund_idr})),

@@ -76,6 +76,8 @@ enum PaymentStateArg {
     RefundDue,
     /// The refund was paid out
     Refunded,
+    /// Money that was not owed went back at the gateway
+    Reversed,
 }
 
 pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Failure> {
@@ -114,6 +116,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         PaymentStateArg::Applied => PaymentState::Applied.into(),
         PaymentStateArg::RefundDue => PaymentState::RefundDue.into(),
         PaymentStateArg::Refunded => PaymentState::Refunded.into(),
+        PaymentStateArg::Reversed => PaymentState::Reversed.into(),
     });
     let [from, until] = args.common.period.bounds()?;
     let mut request = ListPaymentsRequest {

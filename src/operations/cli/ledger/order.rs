@@ -74,6 +74,9 @@ pub(crate) struct PayArgs {
     /// Amount received, in whole rupiah; defaults to the order's price
     #[arg(long, value_name = "RUPIAH")]
     amount_idr: Option<i64>,
+    /// The part of --amount-idr that the buyer paid on top of the price
+    #[arg(long, value_name = "RUPIAH", requires = "amount_idr")]
+    fee_idr: Option<i64>,
     /// Gateway that took the money, such as midtrans, or `manual` if there was none. Required: the
     /// gateway may still report the payment, and under a different name it would count as a second
     /// payment and become a refund due
@@ -156,19 +159,25 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
             (payment_id, amount_idr.unwrap_or(order.amount_idr))
         }
     };
+    let fee_idr = args.fee_idr.unwrap_or(0);
     // A script that was started at a terminal may hide the question.
     if !args.yes && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && std::io::stderr().is_terminal() {
-        confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr).await?;
+        confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
     }
     eprintln!("recording payment {gateway}/{payment_id} of {}", rupiah(amount_idr));
-    let again =
-        format!("stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}", args.order_id);
+    let fee = args.fee_idr.map(|idr| format!(" --fee-idr {idr}")).unwrap_or_default();
+    let again = format!(
+        "stampede order pay {} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}",
+        args.order_id
+    );
     let call = Call::write("recording the payment", format!("stampede order get {}", args.order_id), again);
     let message = RecordPaymentRequest {
         gateway: gateway.clone(),
         payment_id: payment_id.clone(),
         order_id: args.order_id.to_string(),
         amount_idr,
+        fee_idr,
+        ..RecordPaymentRequest::default()
     };
     let recorded = global
         .servers()
@@ -189,7 +198,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<Record, Failure> {
     Ok(record)
 }
 
-/// Asks before a payment that would issue nothing, because a recorded payment cannot be changed.
+/// Asks before a payment that would issue nothing, which is usually a typing error.
 async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amount_idr: i64) -> Result<(), Failure> {
     let why = match get(global, order_id, false).await {
         Ok(found) => why_nothing_is_issued(&found.order.unwrap_or_default(), name, amount_idr),
@@ -265,6 +274,7 @@ fn describe(order: Order) -> Record {
         ("expires_at_ms", json!(order.expires_at_ms)),
         ("paid_by", json!(paid_by)),
         ("stamped", json!(order.stamped)),
+        ("revoked", json!(order.revoked)),
     ];
     record.extend(describe_serials(order.serials));
     record

@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::list::each_payment;
+use super::payment::withdrawn_idr;
 use crate::operations::cli::Global;
 use crate::operations::cli::exit::Failure;
 use crate::operations::cli::output::{self, Record, rupiah};
@@ -13,7 +14,18 @@ use crate::operations::cli::time::PeriodArgs;
 use crate::proto::admin::ListPaymentsRequest;
 use crate::proto::v1::Payment;
 
-const COLUMNS: [&str; 7] = ["day", "gateway", "payments", "received_idr", "kept_idr", "refund_due_idr", "refunded_idr"];
+const COLUMNS: [&str; 10] = [
+    "day",
+    "gateway",
+    "payments",
+    "received_idr",
+    "kept_idr",
+    "refund_due_idr",
+    "refunded_idr",
+    "reversed_idr",
+    "fees_idr",
+    "lost_idr",
+];
 
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
@@ -30,6 +42,10 @@ struct Sums {
     received: i64,
     refund_due: i64,
     refunded: i64,
+    reversed: i64,
+    /// What buyers paid on top of the price, whether or not it went back.
+    fees: i64,
+    lost: i64,
 }
 
 impl Sums {
@@ -38,12 +54,17 @@ impl Sums {
         self.received += payment.amount_idr;
         if let Some(refund) = &payment.refund {
             *if refund.settled.is_some() { &mut self.refunded } else { &mut self.refund_due } += refund.amount_idr;
+            self.refunded += refund.returned_idr;
         }
+        self.reversed += withdrawn_idr(payment);
+        self.fees += payment.fee_idr;
+        self.lost += payment.lost_idr;
     }
 
     fn describe(&self, day: String, gateway: &str) -> Record {
-        let kept = self.received - self.refund_due - self.refunded;
-        let sums = [self.received, kept, self.refund_due, self.refunded].map(|idr| json!(idr));
+        let kept = self.received - self.refund_due - self.refunded - self.reversed;
+        let sums =
+            [self.received, kept, self.refund_due, self.refunded, self.reversed, self.fees, self.lost].map(|idr| json!(idr));
         COLUMNS.into_iter().zip([json!(day), json!(gateway), json!(self.payments)].into_iter().chain(sums)).collect()
     }
 }
@@ -60,9 +81,9 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
     let log_index = each_payment(global, filter, add).await?;
     let records = rows.iter().map(|((day, gateway), sums)| sums.describe(day.to_string(), gateway)).collect();
     output::print_records(global.output, &COLUMNS, records);
-    let [received, due, refunded] = [total.received, total.refund_due, total.refunded].map(rupiah);
+    let [received, due, refunded, reversed] = [total.received, total.refund_due, total.refunded, total.reversed].map(rupiah);
     eprintln!(
-        "{} payments as of log index {log_index}: {received} received, {due} due back, {refunded} refunded",
+        "{} payments as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
         total.payments
     );
     Ok(())

@@ -8,21 +8,25 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::order::{self, describe_receipt};
-use super::settings;
+use super::{payment, settings};
 use crate::domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::{self, Call};
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record, date, rupiah};
 use crate::proto::admin::Policy;
+use crate::proto::admin::payment_service_client::PaymentServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{Order, OrderState, VoidOrderRequest};
+use crate::proto::v1::{Order, OrderState, Payment, VoidOrderRequest};
 use crate::transport::errors;
 
 #[derive(Debug, Args)]
 pub(crate) struct VoidArgs {
     /// Order id, as printed by `order place`
     order_id: Uuid,
+    /// Void for the seller's own fault: at any time, and the whole payment is owed back
+    #[arg(long)]
+    seller_fault: bool,
     /// Show what would be lost, without changing anything
     #[arg(long)]
     dry_run: bool,
@@ -33,14 +37,18 @@ pub(crate) struct VoidArgs {
 
 pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Failure> {
     let order_id = args.order_id;
-    let again = format!("stampede order void {order_id} --yes");
+    let again = format!("stampede order void {order_id} --yes{}", if args.seller_fault { " --seller-fault" } else { "" });
     let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);
     let got = order::get(global, order_id, false).await?;
     let (order, now) = (got.order.unwrap_or_default(), got.mark.unwrap_or_default().ledger_time_ms);
     // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
-        let policy = terms_of(&settings::get(global).await?)?;
-        let loss = VoidPreview::of(&order, &policy, now).map_err(|refusal| {
+        let policy = if args.seller_fault { None } else { Some(terms_of(&settings::get(global).await?)?) };
+        let paid = match order.paid_by.clone().filter(|_| order.stamped == 0) {
+            Some(name) => payment::fetch(global, (name.gateway, name.payment_id)).await?,
+            None => Payment::default(),
+        };
+        let loss = VoidPreview::of(&order, &paid, policy.as_ref(), now).map_err(|refusal| {
             let refused = errors::Failure::refused(refusal, None).status();
             connection::refusal(&call, &refused)
         })?;
@@ -55,10 +63,14 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
         return Ok(vec![("order_id", json!(order.order_id)), ("outcome", json!("was voided before"))]);
     }
     let message = VoidOrderRequest { order_id: order_id.to_string() };
-    let voided = global
-        .servers()
-        .call(&call, async |to| Client::new(to.channel()).void_order(to.request(message.clone())).await)
-        .await?;
+    let voided = if args.seller_fault {
+        let send = async |to: connection::Attempt| {
+            PaymentServiceClient::new(to.channel()).void_for_seller_fault(to.request(message.clone())).await
+        };
+        global.admins().call(&call, send).await?
+    } else {
+        global.servers().call(&call, async |to| Client::new(to.channel()).void_order(to.request(message.clone())).await).await?
+    };
     let mut record =
         vec![("order_id", json!(order_id.to_string())), ("state", json!("voided")), ("refund_idr", json!(voided.refund_idr))];
     record.extend(describe_receipt(voided.receipt));
@@ -91,18 +103,22 @@ struct VoidPreview {
     paid_by: String,
     paid_idr: i64,
     refund_idr: i64,
+    /// What the gateway has already returned.
+    reversed_idr: i64,
     percent: u32,
     series: String,
     first_number: u64,
     stamps: u32,
-    /// End of the void window, in Unix milliseconds.
-    until_ms: u64,
+    /// End of the void window, in Unix milliseconds. The seller has none.
+    until_ms: Option<u64>,
 }
 
 impl VoidPreview {
+    /// `policy` is `None` for the seller's fault.
+    ///
     /// # Errors
     /// Returns the refusal that the ledger would give at `now_ms`.
-    fn of(order: &Order, policy: &PolicyTerms, now_ms: i64) -> Result<Self, Refusal> {
+    fn of(order: &Order, paid: &Payment, policy: Option<&PolicyTerms>, now_ms: i64) -> Result<Self, Refusal> {
         let (Some(serials), OrderState::Issued) = (&order.serials, order.state()) else {
             return Err(Refusal::OrderNotIssued);
         };
@@ -111,26 +127,29 @@ impl VoidPreview {
         }
         let time = |ms: i64| LedgerTime(u64::try_from(ms).unwrap_or(0));
         let issued_at = time(order.issued_at_ms);
-        if !policy.allows_void(issued_at, time(now_ms)) {
+        if policy.is_some_and(|policy| !policy.allows_void(issued_at, time(now_ms))) {
             return Err(Refusal::VoidWindowClosed);
         }
-        let refund = policy.refund_of(Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0)));
+        let price = Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0));
+        let (paid_idr, reversed_idr) = (order.amount_idr + paid.fee_idr, payment::withdrawn_idr(paid));
+        let share = policy.map_or(paid_idr, |policy| i64::try_from(policy.refund_of(price).as_idr()).unwrap_or(i64::MAX));
         let paid_by = order.paid_by.clone().unwrap_or_default();
         Ok(Self {
             order_id: order.order_id.clone(),
             paid_by: format!("{}/{}", paid_by.gateway, paid_by.payment_id),
-            paid_idr: order.amount_idr,
-            refund_idr: i64::try_from(refund.as_idr()).unwrap_or(i64::MAX),
-            percent: policy.void_refund_percent().get(),
+            paid_idr,
+            refund_idr: (share - reversed_idr).max(0),
+            reversed_idr,
+            percent: policy.map_or(100, |policy| policy.void_refund_percent().get()),
             series: serials.series_code.clone(),
             first_number: serials.first_number,
             stamps: serials.quantity,
-            until_ms: issued_at.0.saturating_add(policy.void_window_ms()),
+            until_ms: policy.map(|policy| issued_at.0.saturating_add(policy.void_window_ms())),
         })
     }
 
     fn kept_idr(&self) -> i64 {
-        self.paid_idr - self.refund_idr
+        self.paid_idr - self.refund_idr - self.reversed_idr
     }
 
     fn record(&self) -> Record {
@@ -154,9 +173,12 @@ impl fmt::Display for VoidPreview {
         let last = (self.first_number + u64::from(self.stamps)).saturating_sub(1);
         writeln!(f, "voiding order {}, paid with {paid} ({}):", self.order_id, self.paid_by)?;
         writeln!(f, "  refunded:         {back} ({} %)", self.percent)?;
+        if self.reversed_idr > 0 {
+            writeln!(f, "  returned before:  {} by the gateway", rupiah(self.reversed_idr))?;
+        }
         writeln!(f, "  not refunded:     {kept}")?;
         writeln!(f, "  permanently void: numbers {} to {last} of series {}", self.first_number, self.series)?;
-        write!(f, "  voidable until:   {}", date(self.until_ms).unwrap_or_default())
+        write!(f, "  voidable until:   {}", self.until_ms.and_then(date).as_deref().unwrap_or("any time"))
     }
 }
 
@@ -187,7 +209,8 @@ mod tests {
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let told = VoidPreview::of(&issued(), &policy(), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
+        let told =
+            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10,001 (midtrans/p-1)",
             "Rp7,501 (75 %)",
@@ -201,7 +224,7 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let of = |order: Order, at| VoidPreview::of(&order, &policy(), at).unwrap_err();
+        let of = |order: Order, at| VoidPreview::of(&order, &Payment::default(), Some(&policy()), at).unwrap_err();
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
         assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);

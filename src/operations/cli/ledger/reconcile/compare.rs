@@ -18,7 +18,11 @@ pub(super) struct Recorded {
     pub(super) payment_id: String,
     pub(super) amount_idr: i64,
     pub(super) at_ms: i64,
+    /// Its refund is settled, or it has a reversal.
     pub(super) is_refunded: bool,
+    pub(super) aliases: Vec<String>,
+    /// The sum of its reversals.
+    pub(super) reversed_idr: i64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +49,8 @@ pub(super) struct Scope {
     pub(super) period: Range<i64>,
     /// The smallest refund that names no payment. It may be of any payment that is not smaller.
     pub(super) unplaced_refund_idr: Option<i64>,
+    /// The ledger recognises a payment by [`Entry::linked_ids`].
+    pub(super) links_ids: bool,
 }
 
 /// Returns the payments and the reversals. Exports that overlap repeat a row.
@@ -80,7 +86,8 @@ impl Scope {
     }
 
     fn has_same_id(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        self.is_ours(recorded) && entry.key == Some(key_of(self.source, &recorded.payment_id))
+        let mut ids = std::iter::once(&recorded.payment_id).chain(&recorded.aliases);
+        self.is_ours(recorded) && ids.any(|id| entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id))
     }
 
     /// Whether it has the form of Midtrans' charge ids of this order, which a statement shows as
@@ -125,7 +132,8 @@ impl Scope {
                 () if all_paid.iter().any(|it| it.contradicts(entry)) => Some("the statement has two payments with this id"),
                 () if other.is_some() => Some("the order's other payment may be the same money"),
                 () if entry.movement == Movement::Captured => Some("it is not settled yet"),
-                () => entry.notified_as.is_none().then_some("its id is uncertain: resend its notification from the dashboard"),
+                () if entry.notified_as.is_some() || (self.links_ids && !entry.linked_ids.is_empty()) => None,
+                () => Some("its id is uncertain: resend its notification from the dashboard"),
             };
             findings.push(Finding { verdict: Verdict::MissingInLedger, entry: Some(entry), recorded: other, problem });
         }
@@ -140,19 +148,29 @@ impl Scope {
         findings
     }
 
-    /// Each reversal needs a settled refund of its own.
+    /// Each reversal needs one in the ledger, or a settled refund of its own.
     fn judge_reversals<'a>(&self, reversals: &[&'a Entry], has_paid_row: bool, ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
         let named = |entry: &Entry| ledger.iter().find(|recorded| self.has_same_id(entry, recorded));
         let is_spare =
             |it: &&Recorded| self.is_ours(it) && it.is_refunded && !reversals.iter().any(|entry| self.has_same_id(entry, it));
         let mut spare_refunds = ledger.iter().filter(is_spare);
+        let returned: i64 =
+            reversals.iter().filter(|entry| entry.movement == Movement::Reversed).map(|entry| entry.amount_idr).sum();
+        let reversed: i64 = ledger
+            .iter()
+            .filter(|it| self.is_ours(it))
+            .map(|it| if it.is_refunded && it.reversed_idr == 0 { it.amount_idr } else { it.reversed_idr })
+            .sum();
         let judge = |entry: &&'a Entry| {
             let recorded = named(entry)
                 .or_else(|| spare_refunds.next())
                 .or_else(|| ledger.iter().find(|it| self.is_ours(it) && !it.is_refunded));
             let (verdict, problem) = match recorded {
                 Some(recorded) if !recorded.is_refunded => {
-                    (Verdict::Differs, "the gateway has returned money, and the ledger has no settled refund")
+                    (Verdict::Differs, "the gateway has returned money, and the ledger has no reversal or settled refund")
+                }
+                _ if (1..returned).contains(&reversed) && entry.movement == Movement::Reversed => {
+                    (Verdict::Differs, "the gateway has returned more than the ledger has reversed")
                 }
                 None if entry.movement == Movement::PartlyReversed && !has_paid_row => {
                     (Verdict::MissingInLedger, "the gateway has returned only a part of it")
@@ -181,6 +199,7 @@ mod tests {
             amount_idr,
             at_ms: NOON,
             notified_as,
+            linked_ids: Vec::new(),
             key: Some(key_of(source, id)),
             transaction: Some("t".into()),
         }
@@ -188,12 +207,20 @@ mod tests {
 
     fn recorded(name: &str) -> Recorded {
         let (gateway, payment_id) = name.split_once('/').unwrap();
-        Recorded { gateway: gateway.into(), payment_id: payment_id.into(), amount_idr: 20_000, at_ms: NOON, is_refunded: false }
+        Recorded {
+            gateway: gateway.into(),
+            payment_id: payment_id.into(),
+            amount_idr: 20_000,
+            at_ms: NOON,
+            is_refunded: false,
+            aliases: Vec::new(),
+            reversed_idr: 0,
+        }
     }
 
     /// Returns each verdict, and whether it needs an operator.
     fn verdicts(source: Source, entries: &[Entry], ledger: &[Recorded]) -> Vec<(Verdict, bool)> {
-        Scope { source, period: NOON..NOON + 1, unplaced_refund_idr: None }
+        Scope { source, period: NOON..NOON + 1, unplaced_refund_idr: None, links_ids: true }
             .compare(ORDER, entries, ledger)
             .iter()
             .map(|it| (it.verdict, it.problem.is_some()))
@@ -243,6 +270,8 @@ mod tests {
             (vec![row("", Movement::Paid, 2_000)], vec![ours()], vec![(Differs, true)]),
             (vec![returned()], vec![ours()], vec![(Differs, true)]),
             (vec![returned()], vec![Recorded { is_refunded: true, ..ours() }], vec![]),
+            (vec![returned()], vec![Recorded { is_refunded: true, reversed_idr: 20_000, ..ours() }], vec![]),
+            (vec![returned()], vec![Recorded { is_refunded: true, reversed_idr: 5_000, ..ours() }], vec![(Differs, true)]),
             (vec![], vec![ours(), recorded("xendit/1")], vec![(MissingAtGateway, true)]),
             (vec![], vec![Recorded { at_ms: NOON - 1, ..ours() }], vec![]),
         ] {

@@ -1,6 +1,7 @@
 //! `reconcile`: compares a gateway's statement with the ledger, and records the payments whose
 //! notification never arrived.
 
+mod apply;
 mod compare;
 mod dates;
 mod spool;
@@ -10,7 +11,6 @@ use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
 
 use clap::Args;
-use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
 use self::compare::{Finding, Recorded, Scope, Verdict};
@@ -19,17 +19,15 @@ use self::spool::{Item, Spool};
 use self::statement::Statement;
 use super::list::each_payment;
 use crate::domain::OrderId;
-use crate::limits::{RECONCILE_PARTITIONS, ROWS_IN_FLIGHT};
+use crate::limits::RECONCILE_PARTITIONS;
 use crate::operations::cli::Global;
 use crate::operations::cli::audit::progress::Progress;
-use crate::operations::cli::connection::Call;
 use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Record, rupiah};
 use crate::operations::cli::pages::{self, Page};
 use crate::operations::cli::time::PeriodArgs;
 use crate::proto::admin::ListPaymentsRequest;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{Payment, PaymentOutcome, RecordPaymentRequest};
+use crate::proto::v1::Payment;
 use crate::transport::gateways::{ForeignIds, Source};
 
 const COLUMNS: [&str; 7] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem"];
@@ -40,7 +38,7 @@ const NOT_COMPARED: usize = 4;
 #[derive(Debug, Args)]
 #[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
 pub(crate) struct ReconcileArgs {
-    /// The statement, in CSV
+    /// The statement, in CSV or xlsx
     file: PathBuf,
     /// midtrans or xendit
     #[arg(long, value_parser = parse_source)]
@@ -52,6 +50,10 @@ pub(crate) struct ReconcileArgs {
     /// Do not ask before recording them
     #[arg(long, requires = "apply")]
     yes: bool,
+    /// Record an amount up to this far above the order's price as a fee that the buyer paid on top.
+    /// Otherwise such a payment becomes a refund due
+    #[arg(long, value_name = "RUPIAH", requires = "apply")]
+    fee_max_idr: Option<u32>,
     /// Print the sums instead of the differences
     #[arg(long)]
     summary: bool,
@@ -99,6 +101,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         return Err(Failure::new(Code::RefusedForSafety, "there is no terminal at which to confirm --apply", "add --yes"));
     }
     let mut reconciliation = Reconciliation::of_statement(global, args)?;
+    reconciliation.scope.links_ids = args.gateway == Source::Xendit && apply::links_ids(global).await?;
     let log_index = reconciliation.add_ledger().await?;
     reconciliation.find_unplaced_refunds()?;
     reconciliation.report(args.summary, log_index).await?;
@@ -110,7 +113,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         if !args.yes && !["y", "yes"].contains(&output::prompt(&question).unwrap_or_default().to_ascii_lowercase().as_str()) {
             return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
         }
-        open -= reconciliation.apply().await?;
+        open -= reconciliation.apply(args.fee_max_idr.unwrap_or(0).into()).await?;
     } else if recordable.payments > 0 {
         next = "--apply records the missing payments that have no problem; docs/reconciliation.md explains the others";
     }
@@ -155,7 +158,7 @@ impl<'a> Reconciliation<'a> {
         let empty = || refused("it has no payment, so its period is unknown: pass --from and --until".to_owned());
         let (first, last) = statement.span.or((from > 0 && until > 0).then_some((from, until))).ok_or_else(empty)?;
         let period = if from > 0 { from } else { first }..if until > 0 { until } else { last + 1 };
-        let scope = Scope { source: args.gateway, period, unplaced_refund_idr: None };
+        let scope = Scope { source: args.gateway, period, unplaced_refund_idr: None, links_ids: false };
         Ok(Self { global, scope, spool, sums, recordable: Sum::default() })
     }
 
@@ -165,8 +168,10 @@ impl<'a> Reconciliation<'a> {
         let (global, mut written) = (self.global, Ok(()));
         let add = |payment: Payment| {
             let (name, amount_idr, at_ms) = (payment.name.unwrap_or_default(), payment.amount_idr, payment.recorded_at_ms);
-            let is_refunded = payment.refund.is_some_and(|refund| refund.settled.is_some());
-            let recorded = Recorded { gateway: name.gateway, payment_id: name.payment_id, amount_idr, at_ms, is_refunded };
+            let reversed_idr = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
+            let is_refunded = reversed_idr > 0 || payment.refund.is_some_and(|refund| refund.settled.is_some());
+            let (gateway, payment_id, aliases) = (name.gateway, name.payment_id, payment.aliases);
+            let recorded = Recorded { gateway, payment_id, amount_idr, at_ms, is_refunded, aliases, reversed_idr };
             if !OrderId::parse(&payment.order_id).is_ok_and(ForeignIds::may_include) && written.is_ok() {
                 written = self.spool.add(&payment.order_id, &Item::Ledger(recorded));
             }
@@ -244,51 +249,6 @@ impl<'a> Reconciliation<'a> {
             [self.scope.period.start, self.scope.period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
         eprintln!("compared as of log index {log_index}, for the period from {from} to {until}");
         Ok(())
-    }
-
-    fn request(&self, order: &str, finding: &Finding<'_>) -> Option<RecordPaymentRequest> {
-        let entry = finding.entry.filter(|_| finding.verdict == Verdict::MissingInLedger && finding.problem.is_none())?;
-        let (gateway, payment_id) = (self.scope.source.name().to_owned(), entry.notified_as.clone()?);
-        Some(RecordPaymentRequest { gateway, payment_id, order_id: order.to_owned(), amount_idr: entry.amount_idr })
-    }
-
-    /// Goes on after a payment that the ledger refuses. Returns how many it has recorded.
-    async fn apply(&mut self) -> Result<u64, Failure> {
-        let (servers, call) =
-            (self.global.servers(), Call::write("recording a payment", "the command without --apply", "repeat the command"));
-        let record = async |request: RecordPaymentRequest| {
-            let sent = servers
-                .call(&call, async |to| Client::new(to.channel()).record_payment(to.request(request.clone())).await)
-                .await;
-            (sent, request.order_id)
-        };
-        let (progress, mut issued, mut due) = (Progress::of_entries("recording", self.recordable.payments), 0, 0);
-        for partition in 0..RECONCILE_PARTITIONS {
-            let mut requests = Vec::new();
-            for (order, (entries, ledger)) in self.spool.read(partition).map_err(no_room)? {
-                requests.extend(self.scope.compare(&order, &entries, &ledger).iter().filter_map(|it| self.request(&order, it)));
-            }
-            let mut results = stream::iter(requests).map(&record).buffered(ROWS_IN_FLIGHT);
-            while let Some((result, order)) = results.next().await {
-                match result {
-                    Ok(response) if response.outcome() == PaymentOutcome::Applied => issued += 1,
-                    Ok(_) => due += 1,
-                    Err(failure) if matches!(failure.code, Code::Failed | Code::Usage) => {
-                        eprintln!("order {order}: {}", failure.message)
-                    }
-                    Err(failure) => {
-                        return Err(Failure {
-                            next: format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next),
-                            ..failure
-                        });
-                    }
-                }
-                progress.advance(1);
-            }
-        }
-        progress.finish();
-        eprintln!("recorded {} payments: {issued} issued stamps, and {due} became refunds due", issued + due);
-        Ok(issued + due)
     }
 }
 

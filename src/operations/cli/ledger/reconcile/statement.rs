@@ -25,6 +25,7 @@ const DIRECTION: Column = &["debitorcredit"];
 const PRODUCT_ID: Column = &["productid"];
 const TRANSACTION_ID: Column = &["transactionid"];
 const INVOICE_ID: Column = &["invoiceid"];
+const CHANNEL: Column = &["paymentchannel", "channelname"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Movement {
@@ -54,6 +55,9 @@ pub(super) struct Entry {
     pub(super) at_ms: i64,
     /// The payment's id in its notification, if the statement shows it for certain.
     pub(super) notified_as: Option<String>,
+    /// Otherwise, ids by which the ledger recognises its notification from feature level 1 on. The
+    /// first is the one to record it under.
+    pub(super) linked_ids: Vec<String>,
     /// A digest of the statement's own id, which is the same in a repeated row.
     pub(super) key: Option<String>,
     /// The same for Midtrans' id of the attempt.
@@ -120,6 +124,11 @@ impl Statement {
                 movement,
                 amount_idr,
                 at_ms,
+                linked_ids: if self.source == Source::Xendit && notified_as.is_none() {
+                    linked_ids(table, own_id, id)?
+                } else {
+                    Vec::new()
+                },
                 notified_as: notified_as.map(str::to_owned),
                 key,
                 transaction,
@@ -131,6 +140,20 @@ impl Statement {
         }
         Ok(None)
     }
+}
+
+/// Xendit's ids are UUIDs or 24 hexadecimal digits. Anything else was altered by a spreadsheet.
+fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Result<Vec<String>, String> {
+    let uuid = product_id.get(product_id.len().saturating_sub(36)..).and_then(|tail| OrderId::parse(tail).ok());
+    let is_hex = product_id.len() == 24 && product_id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex) {
+        return Ok(Vec::new());
+    }
+    // The first API of two wallets has no id of its own, so the ledger names its payments so.
+    let channel = table.word(CHANNEL)?.to_ascii_uppercase();
+    let wallet =
+        ["DANA", "LINKAJA"].into_iter().find(|wallet| channel.ends_with(wallet) && parse_own_order(reference).is_some());
+    Ok([Some(product_id.to_owned()), wallet.map(|wallet| format!("{wallet}-{reference}"))].into_iter().flatten().collect())
 }
 
 fn is_reversal(word: &str) -> bool {

@@ -7,7 +7,7 @@
 //!   accepted by the fraud check. A signed notification of a pending (201) or denied (202) payment
 //!   then cannot be turned into a paid one. For cards this is not enough: Midtrans also signs
 //!   `authorize` and `cancel` with 200, so an attacker who has such a notification can change its
-//!   status to settlement. Only GET Status (`midtrans_status`) detects that. Without it, allow only
+//!   status to settlement. Only GET Status ([`StatusClient`]) detects that. Without it, allow only
 //!   Midtrans' own addresses to reach the port.
 //! - The payment's id in the ledger is Midtrans' `order_id`, which is signed and unique for each
 //!   charge. Resending a signed notification with another `transaction_id` replays the same payment
@@ -18,13 +18,22 @@
 //!   needs GET Status if its fields can be split in two ways. Before paying out a refund for a
 //!   *foreign* order, check its status with Midtrans.
 //!
+//! A fee and the amount of a refund are not signed either. GET Status confirms both.
+//!
 //! Notifications arrive out of order. A captured charge may be cancelled, and a settled one denied
 //! (docs.midtrans.com, "Transaction status cycle"). A charge that has ended is therefore looked up
-//! in the ledger. `cancel` and `deny` with code 200 reverse an authorisation or a capture, even if
-//! the notification of that is still in flight. GET Status stops such a late notification. Without
-//! GET Status it is recorded, and the earlier cancel notification is the only sign of the reversal.
+//! in the ledger. For a card, `cancel` and `deny` with code 200 reverse an authorisation or a
+//! capture, even if the notification of that is still in flight. GET Status stops such a late
+//! notification. Without GET Status it is recorded, and the earlier cancel notification is the only
+//! sign of the reversal.
+
+mod client;
+mod status;
 
 use std::fmt;
+
+pub use client::StatusClient;
+pub(super) use status::{ChargeStatus, Confirmed};
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -32,9 +41,12 @@ use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
 use super::fields::{
-    Field, UUID_CHARS, charge_of, check_currency, order_of, parse, parse_extended_order, read_json, record_payment,
+    Field, UUID_CHARS, charge_of, check_currency, order_of, parse, parse_extended_order, record_payment, whole_rupiah,
 };
-use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq};
+use super::{
+    ForeignIds, Notification, NotificationIds, Rejected, ReportedReversal, ReportedStatus, Secret, Source, constant_time_eq,
+};
+use crate::domain::{OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
 
 /// An `order_id` is unique across all payment methods.
 const EVERY_METHOD: &str = "";
@@ -70,19 +82,70 @@ struct Status {
     currency: Option<String>,
     transaction_id: Option<Value>,
     payment_type: Option<Value>,
+    /// The sum of all refunds so far.
+    refund_amount: Option<Value>,
+    /// The merchant's own data, and Midtrans' breakdown of the amount.
+    metadata: Option<Value>,
+}
+
+/// Reads whole rupiah from a JSON string or number.
+fn rupiah(value: &Value) -> Option<Rupiah> {
+    amount_of(&value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+}
+
+fn amount_of(text: &str) -> Option<Rupiah> {
+    Rupiah::payment(whole_rupiah(Field { name: "amount", text }).ok()?).ok()
 }
 
 impl Status {
-    /// Whether this is an attempt that was never paid. Several attempts share one `order_id`. A
-    /// card is the exception: its authorisation is signed like a payment, and can expire.
+    /// A card's authorisation is signed like a payment, and can be cancelled or expire.
+    fn may_be_card(&self) -> bool {
+        self.payment_type.as_ref().and_then(Value::as_str).is_none_or(|method| method == "credit_card")
+    }
+
+    /// Whether this is an attempt that was never paid. Several attempts share one `order_id`.
     fn is_abandoned(&self) -> bool {
-        let method = self.payment_type.as_ref().and_then(Value::as_str);
-        ["expire", "failure"].contains(&self.transaction_status.as_str())
-            && method.is_some_and(|method| method != "credit_card")
+        ["expire", "failure", "cancel"].contains(&self.transaction_status.as_str()) && !self.may_be_card()
+    }
+
+    /// The part of `gross` that Midtrans added to the merchant's amount.
+    fn fee(&self, gross: Rupiah) -> Option<Rupiah> {
+        let breakdown = self.metadata.as_ref()?.pointer("/extra_info/gross_amount_info")?;
+        let by_difference = breakdown.get("original_amount").and_then(rupiah).map(|price| gross.minus(price));
+        by_difference.or_else(|| breakdown.get("customer_imposed_payment_fee").and_then(rupiah)).filter(|fee| *fee < gross)
+    }
+
+    /// The kind and total of a refund or chargeback. `None` for another status, and for a partial
+    /// one without an amount.
+    fn returned(&self) -> Option<Returned> {
+        let part = self.transaction_status.strip_prefix("partial_");
+        let kind = [ReversalKind::Refund, ReversalKind::Chargeback]
+            .into_iter()
+            .find(|kind| kind.name() == part.unwrap_or(&self.transaction_status))?;
+        let total = if part.is_some() { Some(rupiah(self.refund_amount.as_ref()?)?) } else { None };
+        Some(Returned { kind, total })
     }
 
     fn transaction(&self) -> Option<&str> {
         self.transaction_id.as_ref().and_then(Value::as_str).filter(|id| !id.is_empty())
+    }
+}
+
+/// Money that went back to the buyer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Returned {
+    pub(super) kind: ReversalKind,
+    /// All that went back so far, unless that is the whole payment.
+    pub(super) total: Option<Rupiah>,
+}
+
+impl Returned {
+    /// Midtrans reports running totals, so the total identifies the reversal.
+    pub(super) fn of(self, payment: Option<PaymentName>) -> ReportedReversal {
+        let total = self.total.map_or("all".to_owned(), |total| total.as_idr().to_string());
+        let reference = SettlementReference::new(&format!("{}-{total}", self.kind.name())).expect("a word and a number");
+        let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
+        ReportedReversal { names: payment.into_iter().collect(), reference, kind: self.kind, amount }
     }
 }
 
@@ -115,10 +178,16 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
         }
         Meaning::Other(told) => told,
     };
+    let amount = amount_of(&signed.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let details =
+        PaymentDetails { fee: amount.and_then(|gross| status.fee(gross)).unwrap_or_default(), ..PaymentDetails::default() };
+    // Only a charge that was paid is signed with 200.
+    let is_reversed = matches!(told, ReportedStatus::Reversed(_)) && signed.status_code == "200";
+    let reversal = status.returned().filter(|_| is_reversed).map(|returned| returned.of(about.payment.clone()));
     let transaction_id = status.transaction().map(str::to_owned);
     let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
-    let charge = Charge { order_id: signed.order_id, gross_amount: signed.gross_amount, transaction_id, is_ambiguous };
-    Ok(Notification { about, told, charge: Some(charge), extends })
+    let charge = Charge { order_id: signed.order_id, amount, transaction_id, is_ambiguous };
+    Ok(Notification { about, told, charge: Some(charge), extends, details, reversal })
 }
 
 /// Whether the signature also fits another status code and amount of the same order.
@@ -139,18 +208,18 @@ fn has_another_split(signed: &SignedFields) -> bool {
 #[derive(Clone)]
 pub struct Charge {
     pub(super) order_id: String,
-    gross_amount: String,
-    /// Not signed, so it is used only to recognise the charge in Midtrans' own response.
+    /// The signed amount, if it is in whole rupiah.
+    pub(super) amount: Option<Rupiah>,
+    /// Not signed, so it counts only as far as Midtrans' own response bears it out.
     transaction_id: Option<String>,
     /// The signature does not show where the `order_id` ends.
     pub(super) is_ambiguous: bool,
 }
 
 impl Charge {
-    /// For some methods (DANA), GET Status returns a different `order_id` from the notification.
-    fn matches(&self, current: &StatusResponse) -> bool {
-        let transaction = current.status.transaction();
-        self.order_id == current.order_id || (transaction.is_some() && transaction == self.transaction_id.as_deref())
+    /// The first charge of an order, about which no notification has arrived.
+    pub(super) fn of_order(order: OrderId) -> Self {
+        Self { order_id: order.to_string(), amount: None, transaction_id: None, is_ambiguous: false }
     }
 }
 
@@ -158,60 +227,6 @@ impl fmt::Debug for Charge {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Charge(…)")
     }
-}
-
-/// Current status of a charge, which may differ from what a notification reported.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum ChargeStatus {
-    Paid,
-    /// The whole amount was reversed.
-    Reversed(String),
-    /// Not paid, or not with this amount. The text is Midtrans' status.
-    NotPaid(String),
-    /// The merchant that owns the key has no such charge.
-    NotFound,
-}
-
-#[derive(Deserialize)]
-struct StatusResponse {
-    #[serde(default)]
-    status_code: String,
-    #[serde(default)]
-    order_id: String,
-    #[serde(default)]
-    gross_amount: String,
-    #[serde(flatten)]
-    status: Status,
-}
-
-/// Parses a GET Status response. Returns `None` if Midtrans does not accept the server key.
-/// Midtrans reports that, like any other failure, in the `status_code` of the body, and the HTTP
-/// status may still be 200.
-///
-/// # Errors
-/// The response is not the status of this charge.
-pub(super) fn parse_status(charge: &Charge, body: &[u8]) -> Result<Option<ChargeStatus>, String> {
-    let current: StatusResponse = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
-    match current.status_code.as_str() {
-        "200" | "201" | "202" | "407" => {}
-        "401" => return Ok(None),
-        "404" => return Ok(Some(ChargeStatus::NotFound)),
-        other => return Err(format!("status_code {other:?}")),
-    }
-    Ok(Some(match interpret(&current.status_code, &current.status) {
-        Meaning::Paid if !charge.matches(&current) => return Err("the response describes a different charge".to_owned()),
-        Meaning::Paid if current.gross_amount != charge.gross_amount => {
-            ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))
-        }
-        Meaning::Paid => ChargeStatus::Paid,
-        // The merchant kept the remainder, which an operator has to record.
-        Meaning::Other(ReportedStatus::Reversed(words)) if current.status.transaction_status.starts_with("partial_") => {
-            ChargeStatus::NotPaid(words)
-        }
-        Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => ChargeStatus::Reversed(words),
-        Meaning::Other(ReportedStatus::Unknown(words)) => ChargeStatus::NotPaid(words),
-        Meaning::Other(_) => ChargeStatus::NotPaid(current.status.transaction_status),
-    }))
 }
 
 enum Meaning {
@@ -230,9 +245,8 @@ fn interpret(status_code: &str, status: &Status) -> Meaning {
         ("settlement", "200", None | Some("accept")) | ("capture", "200", Some("accept")) => return Meaning::Paid,
         // A decision is still pending.
         ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => ReportedStatus::NotYet,
-        ("cancel" | "deny", "200", _) | ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => {
-            ReportedStatus::Reversed(words())
-        }
+        ("cancel" | "deny", "200", _) if status.may_be_card() => ReportedStatus::Reversed(words()),
+        ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => ReportedStatus::Reversed(words()),
         ("cancel" | "deny" | "expire" | "failure", ..) | ("capture", "202", Some("deny")) => ReportedStatus::Ended(words()),
         _ => ReportedStatus::Unknown(words()),
     })
@@ -446,39 +460,5 @@ mod tests {
         {
             assert!(!has_another_split(&fields(appended, "200", amount)), "{appended} {amount}");
         }
-    }
-
-    #[test]
-    fn current_status_must_match_charge_and_amount() {
-        let charge = Charge {
-            order_id: ORDER.to_owned(),
-            gross_amount: "20000.00".to_owned(),
-            transaction_id: None,
-            is_ambiguous: false,
-        };
-        let answer = |order_id: &str, status_code: &str, gross_amount: &str, status: &str| {
-            let body = serde_json::json!({
-                "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,
-                "fraud_status": "accept", "signature_key": "not asked for",
-            });
-            parse_status(&charge, body.to_string().as_bytes())
-        };
-        for paid in ["capture", "settlement"] {
-            assert_eq!(answer(ORDER, "200", "20000.00", paid), Ok(Some(ChargeStatus::Paid)));
-        }
-        for status in ["cancel", "deny", "refund", "expire"] {
-            assert!(
-                matches!(answer(ORDER, "202", "20000.00", status), Ok(Some(ChargeStatus::Reversed(words))) if words.starts_with(status))
-            );
-        }
-        assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));
-        assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(ChargeStatus::NotPaid(_)))));
-        assert!(answer("another", "200", "20000.00", "settlement").is_err());
-        assert_eq!(answer("", "401", "", ""), Ok(None));
-        assert_eq!(answer("", "404", "", ""), Ok(Some(ChargeStatus::NotFound)));
-        for no_status in ["", "400", "429", "500", "503"] {
-            assert!(answer(ORDER, no_status, "20000.00", "settlement").is_err(), "{no_status}");
-        }
-        assert!(parse_status(&charge, b"<html>").is_err());
     }
 }

@@ -24,14 +24,17 @@
 //! A session and its capture are one payment too. Any other two formats carry different ids, so the
 //! second would look like another payment and become a refund due.
 
+mod details;
+
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::fields::{
     Field, charge_of, check_currency, number_as_text, order_of, parse, parse_extended_order, parse_own_order, payment_of,
     record_payment, whole_rupiah,
 };
 use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed};
-use crate::domain::{Command, OrderId, PaymentName};
+use crate::domain::{Command, OrderId, PaymentDetails, PaymentName};
 
 pub const TOKEN_HEADER: &str = "x-callback-token";
 
@@ -100,6 +103,12 @@ struct Fields {
     captures: Option<Vec<Capture>>,
     capture_method: Option<String>,
     currency: Option<String>,
+    /// The items of an invoice that the merchant added to the price.
+    fees: Option<Value>,
+    #[serde(rename = "type")]
+    request_type: Option<Value>,
+    refund_amount: Option<Value>,
+    void_status: Option<Value>,
 }
 
 #[derive(Deserialize)]
@@ -129,12 +138,22 @@ pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &Fore
     let about = form.about(foreign);
     let extends = parse_extended_order(form.order.text);
     let is_sample = callback.id.as_deref().zip(callback.external_id.as_deref()).is_some_and(|ids| SAMPLES.contains(&ids));
+    let (event, fields, order) = (envelope.event.as_deref(), envelope.data.as_ref().unwrap_or(&callback), form.order);
     let told = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
         Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
         Stage::Other(told) => told,
     };
-    Ok(Notification { about, told, charge: None, extends })
+    let (details, reversal) = match &told {
+        ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) => {
+            (details::of_payment(fields, payment, *amount, order, foreign), None)
+        }
+        ReportedStatus::Reversed(_) => {
+            (PaymentDetails::default(), event.and_then(|event| details::reversal(event, fields, order, foreign)))
+        }
+        _ => (PaymentDetails::default(), None),
+    };
+    Ok(Notification { about, told, charge: None, extends, details, reversal })
 }
 
 /// Notification whose format has been recognised.
@@ -232,7 +251,10 @@ fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     let is_session = event == SESSION_COMPLETED;
     // Such a session only saves a payment method, or authorises a payment that is captured later.
     let has_no_money = data.session_type.as_deref() == Some("SAVE") || data.capture_method.as_deref() == Some("MANUAL");
-    let stage = if is_session && has_no_money {
+    let is_open_void =
+        event == "ewallet.void" && data.void_status.as_ref().is_some_and(|void| void == "PENDING" || void == "FAILED");
+    let is_open_refund = event.contains("refund") && data.status.as_deref() == Some("PENDING");
+    let stage = if (is_session && has_no_money) || is_open_void || is_open_refund {
         Stage::Other(ReportedStatus::NotYet)
     } else {
         event_stage(event, data.status.as_deref())

@@ -14,9 +14,11 @@ use reqwest::header::ACCEPT;
 use reqwest::{Certificate, Client, ClientBuilder, StatusCode, redirect};
 use tokio::time::{Instant, timeout_at};
 
-use super::midtrans::{Charge, ChargeStatus};
-use super::{Secret, midtrans};
+use super::Charge;
+use super::status::{AskedBy, ChargeStatus, parse_status};
+use crate::domain::PaymentId;
 use crate::limits::{MIDTRANS_IDLE_TIMEOUT, MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
+use crate::transport::gateways::Secret;
 
 /// Every character except those that are unreserved in a URL path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -53,24 +55,47 @@ impl StatusClient {
         Ok(Self { client: builder.build().map_err(describe)?, base: url.trim_end_matches('/').to_owned() })
     }
 
-    /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
-    /// accept only one key, and the keys may belong to different merchant accounts.
+    /// Asks by the merchant's id, and then by the transaction's: Midtrans finds DANA and BI-SNAP
+    /// charges only by that.
     ///
     /// # Errors
     /// The status is unknown: retry later.
-    pub(super) async fn query(
+    pub(in crate::transport::gateways) async fn query(
         &self,
         charge: &Charge,
         server_keys: &[Secret],
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
+        let by_order = self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
+        // An id of dots would change the path of the URL.
+        let transaction =
+            charge.transaction_id.as_deref().filter(|id| !id.starts_with('.')).and_then(|id| PaymentId::new(id).ok());
+        match (by_order, transaction) {
+            (ChargeStatus::NotFound, Some(id)) => self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await,
+            (status, _) => Ok(status),
+        }
+    }
+
+    /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
+    /// accept only one key, and the keys may belong to different merchant accounts.
+    async fn query_by(
+        &self,
+        charge: &Charge,
+        asked: &AskedBy,
+        server_keys: &[Secret],
+        deadline: Instant,
+    ) -> Result<ChargeStatus, String> {
+        let id = match asked {
+            AskedBy::Order => &charge.order_id,
+            AskedBy::Transaction(id) => id.as_str(),
+        };
         let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.base);
         let mut told = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
-            let now = match timeout_at(deadline, self.get(charge, server_key)).await {
+            let now = match timeout_at(deadline, self.get(id, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
                 Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => {
-                    midtrans::parse_status(charge, &body).map_err(|why| unknown(&why))?
+                    parse_status(charge, asked, &body).map_err(|why| unknown(&why))?
                 }
                 Ok(Ok((status, _))) => return Err(unknown(&status)),
                 Ok(Err(error)) => return Err(unknown(&error)),
@@ -85,8 +110,8 @@ impl StatusClient {
         told
     }
 
-    async fn get(&self, charge: &Charge, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {
-        let url = format!("{}/v2/{}/status", self.base, utf8_percent_encode(&charge.order_id, ESCAPED));
+    async fn get(&self, id: &str, server_key: &Secret) -> Result<(StatusCode, Vec<u8>), String> {
+        let url = format!("{}/v2/{}/status", self.base, utf8_percent_encode(id, ESCAPED));
         let request = self.client.get(url).header(ACCEPT, "application/json").basic_auth(server_key.as_str(), Some(""));
         let mut response = request.send().await.map_err(describe)?;
         let mut body = Vec::new();

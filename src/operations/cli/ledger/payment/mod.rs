@@ -1,4 +1,7 @@
-//! `payment get|list`: recorded payments and their outcomes.
+//! `payment get|list|reverse|correct`: recorded payments and what became of them.
+
+pub(super) mod correct;
+pub(super) mod reverse;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -6,10 +9,10 @@ use serde_json::{Value, json};
 use super::list;
 use crate::operations::cli::Global;
 use crate::operations::cli::connection::Call;
-use crate::operations::cli::exit::Failure;
+use crate::operations::cli::exit::{Code, Failure};
 use crate::operations::cli::output::{self, Format, Record};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{GetPaymentRequest, Payment, RefundReason};
+use crate::proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PaymentCommand {
@@ -17,6 +20,16 @@ pub(crate) enum PaymentCommand {
     Get(PaymentArgs),
     /// List payments and their outcomes by gateway and id as of one moment, optionally filtered
     List(list::PaymentsArgs),
+    /// Record a refund or chargeback at the gateway that no notification has recorded
+    ///
+    /// The money first pays the payment's refund, if one is due. The rest voids unused stamps, or
+    /// is a loss if they are used. A reversal cannot be undone.
+    Reverse(reverse::ReverseArgs),
+    /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
+    ///
+    /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
+    /// that it issued are voided. After a corrected settlement the refund is due again.
+    Correct(correct::CorrectArgs),
 }
 
 /// Arguments that identify a payment.
@@ -40,40 +53,88 @@ pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), 
     match command {
         PaymentCommand::Get(args) => get(global, &args).await,
         PaymentCommand::List(args) => list::payments(global, args).await,
+        PaymentCommand::Reverse(args) => reverse::run(global, args).await,
+        PaymentCommand::Correct(args) => correct::run(global, args).await,
     }
 }
 
-async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
-    let (gateway, payment_id) = args.name();
+pub(super) async fn fetch(global: &Global, (gateway, payment_id): (String, String)) -> Result<Payment, Failure> {
     let message = GetPaymentRequest { gateway, payment_id, ..GetPaymentRequest::default() };
     let call = Call::read("reading the payment");
     let got = global
         .servers()
         .call(&call, async |to| Client::new(to.channel()).get_payment(to.request(message.clone())).await)
         .await?;
-    let payment = got.payment.unwrap_or_default();
+    Ok(got.payment.unwrap_or_default())
+}
+
+/// The sum of a payment's reversals, without the part that paid its refund.
+pub(super) fn withdrawn_idr(payment: &Payment) -> i64 {
+    payment.reversals.iter().map(|reversal| reversal.amount_idr - reversal.refund_part_idr).sum()
+}
+
+/// Formats a position as `--entry` takes it.
+fn entry(position: Position) -> String {
+    format!("{}.{}", position.log_index, position.offset)
+}
+
+/// Asks at the terminal before a step that cannot be undone. `flags` skip the question.
+fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
+    let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
+        Some("yes") => return Ok(()),
+        Some(_) => "not confirmed: nothing was changed",
+        None => "this cannot be undone, and there is no terminal to confirm it on: nothing was changed",
+    };
+    Err(Failure::new(Code::RefusedForSafety, message, format!("skip the question with {flags}")))
+}
+
+async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
+    let payment = fetch(global, args.name()).await?;
+    let reversals = payment.reversals.iter().map(|reversal| {
+        json!(format!("{} {} of {}", reverse::kind_name(reversal), reversal.reference, output::rupiah(reversal.amount_idr)))
+    });
+    let more = [
+        ("aliases", json!(payment.aliases)),
+        ("reversals", reversals.collect()),
+        ("entry", json!(payment.recorded.map(entry))),
+    ];
     let refund = payment.refund.clone();
     let settled = refund.as_ref().and_then(|refund| refund.settled.clone());
     let mut record = describe(global.output, payment);
     record.extend([
         ("due_at_ms", json!(refund.map(|refund| refund.due_at_ms))),
         ("settled_at_ms", json!(settled.as_ref().map(|settled| settled.settled_at_ms))),
-        ("reference", json!(settled.map(|settled| settled.reference))),
+        ("reference", json!(settled.as_ref().map(|settled| &settled.reference))),
     ]);
+    record.extend(more);
+    record.push(("settlement_entry", json!(settled.and_then(|settled| settled.position).map(entry))));
     output::print_record(global.output, record);
     Ok(())
 }
 
-pub(crate) const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "recorded_at_ms", "state", "refund_idr", "reason"];
+pub(crate) const COLUMNS: [&str; 10] = [
+    "payment",
+    "order_id",
+    "amount_idr",
+    "recorded_at_ms",
+    "state",
+    "refund_idr",
+    "reason",
+    "fee_idr",
+    "reversed_idr",
+    "lost_idr",
+];
 
 /// Builds a payment's output record. `state` uses the values that `--state` accepts.
 pub(crate) fn describe(format: Format, payment: Payment) -> Record {
+    let reversed_idr = withdrawn_idr(&payment);
     let name = payment.name.unwrap_or_default();
     let refund = payment.refund.as_ref();
     let state = match refund {
-        None => "applied",
         Some(refund) if refund.settled.is_none() => "refund_due",
+        _ if reversed_idr > 0 => "reversed",
         Some(_) => "refunded",
+        None => "applied",
     };
     vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),
@@ -83,6 +144,9 @@ pub(crate) fn describe(format: Format, payment: Payment) -> Record {
         ("state", json!(state)),
         ("refund_idr", json!(refund.map(|refund| refund.amount_idr))),
         ("reason", json!(refund.map(|refund| reason(format, refund.reason())))),
+        ("fee_idr", json!(payment.fee_idr)),
+        ("reversed_idr", json!(reversed_idr)),
+        ("lost_idr", json!(payment.lost_idr)),
     ]
 }
 
@@ -100,6 +164,7 @@ pub(crate) fn reason(format: Format, reason: RefundReason) -> Value {
         RefundReason::WrongAmount => "the amount differs from the order's price",
         RefundReason::NoStock => "the order was paid too late, and no stamps were left",
         RefundReason::Void => "the buyer voided the order",
+        RefundReason::SellerFault => "the seller voided the order for its own fault",
     })
 }
 

@@ -1,0 +1,95 @@
+//! `CorrectEntry`: undoes a wrong payment or a wrong settlement, and records why.
+//!
+//! A corrected payment leaves the ledger with its refund, so that its id is free for the true one.
+//! Stamps that it issued are voided, or are a loss if they are used. After a corrected settlement
+//! the refund is due again. The request names the entry by its position, so a late retry cannot
+//! undo a later entry for the same payment.
+
+use super::paid_records::PaidRecords;
+use super::{Step, first_unequal};
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{PaymentName, Place, Rupiah};
+use crate::domain::order::Revoked;
+use crate::domain::payment::{Balance, Correction, CorrectionReason, Undone};
+use crate::domain::refund::Refund;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    if let Some(known) = view.correction(entry)? {
+        return match first_unequal([("payment_id", known.payment == *name), ("reason", known.reason == *reason)]) {
+            Some(field) => refused(Refusal::CorrectionReused { field }),
+            None => Ok(Decision::replayed(known.place, Outcome::EntryCorrected(Box::new(known)))),
+        };
+    }
+    let Some(payment) = view.payment(name)? else { return refused(Refusal::PaymentUnknown) };
+    let mut records = PaidRecords::of(view, payment)?;
+    let settled = records.refund.clone().filter(|refund| refund.settled.is_some());
+    let is_settlement = settled.iter().flat_map(|refund| &refund.settled).any(|settlement| settlement.place == entry);
+    if !is_settlement && records.payment.recorded != entry {
+        return refused(Refusal::EntryUnknown);
+    }
+    if !records.payment.reversals.is_empty() {
+        return refused(Refusal::PaymentReversed);
+    }
+    let mut correction = Correction {
+        entry,
+        undone: Undone::Payment(records.payment.outcome.clone()),
+        payment: name.clone(),
+        order: records.payment.order,
+        amount: records.payment.amount,
+        reason: reason.clone(),
+        stamps_voided: 0,
+        voids_order: false,
+        loss: Rupiah::ZERO,
+        place: step.place,
+        at: step.now,
+    };
+    match settled {
+        None => undo_payment(view, step, &mut records, &mut correction)?,
+        Some(_) if !is_settlement => return refused(Refusal::RefundSettled),
+        Some(refund) => {
+            (correction.undone, correction.amount) = (Undone::Settlement, refund.amount);
+            records.totals.refunds += 1;
+            records.totals.refunded = records.totals.refunded.minus(refund.amount);
+            // It joins the end of the list of refunds due, and keeps its age.
+            records.changes.push(Change::Refund(Refund { settled: None, due: step.place, ..refund }));
+        }
+    }
+    records.totals.corrections += 1;
+    let correction = Box::new(correction);
+    records.changes.push(Change::Correction(correction.clone()));
+    Ok(Decision::done(step.place, Outcome::EntryCorrected(correction), records.into_changes()))
+}
+
+fn undo_payment<V: LedgerView>(
+    view: &V,
+    step: Step,
+    records: &mut PaidRecords,
+    correction: &mut Correction,
+) -> Result<(), V::Error> {
+    let before = records.balance();
+    if let Some(order) = records.order.as_mut().filter(|order| !order.is_issued()) {
+        // Its void no longer has a refund that a repeat could be answered with.
+        order.revoked = Some(Revoked { stamps: order.quantity.get(), at: step.now });
+        records.changes.push(Change::Order(order.clone()));
+    }
+    (correction.stamps_voided, correction.voids_order) = records.revoke(view, step, correction.amount)?;
+    correction.loss = records.valid_value();
+    let totals = &mut records.totals;
+    totals.count_balance(before, Balance { lost: correction.loss, ..Balance::default() });
+    totals.received = totals.received.minus(correction.amount);
+    if let Some(refund) = records.refund.take() {
+        totals.refunds -= 1;
+        totals.due_ever = totals.due_ever.minus(refund.amount);
+        records.changes.push(Change::RefundRemoved(refund.payment));
+    }
+    records.changes.push(Change::PaymentRemoved(correction.payment.clone()));
+    Ok(())
+}

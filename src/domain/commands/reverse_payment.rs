@@ -1,0 +1,118 @@
+//! `ReversePayment`: records money that went back to the buyer at the gateway.
+//!
+//! The money first pays the payment's refund, if it has one. The rest voids as many unused stamps
+//! as it pays for in full. What then remains comes out of the fee and the held money, and beyond
+//! those it is a loss.
+
+use super::paid_records::PaidRecords;
+use super::{Step, find_payment, first_unequal};
+use crate::domain::decision::{Change, Decision, Outcome, Refusal};
+use crate::domain::ledger::LedgerView;
+use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
+use crate::domain::payment::{Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::domain::refund::Settlement;
+use crate::limits;
+
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    reference: &SettlementReference,
+    kind: ReversalKind,
+    stated: ReversedAmount,
+) -> Result<Decision, V::Error> {
+    let refused = |refusal| Ok(Decision::refused(step.place, refusal));
+    let Some(payment) = find_payment(view, step, name)? else { return refused(Refusal::PaymentUnknown) };
+    if let Some(decision) = repeated(&payment, step, reference, kind, stated) {
+        return Ok(decision);
+    }
+    let left = payment.amount.minus(payment.reversed());
+    let amount = match stated {
+        ReversedAmount::Part(amount) => amount,
+        ReversedAmount::Total(total) => total.minus(payment.reversed()),
+        ReversedAmount::Whole => left,
+    };
+    if amount > left {
+        return refused(Refusal::ReversalTooLarge);
+    }
+    if amount < left && payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX {
+        return refused(Refusal::ReversalsFull);
+    }
+
+    let mut records = PaidRecords::of(view, payment)?;
+    let before = records.balance();
+    let settlement = Settlement { reference: reference.clone(), place: step.place, at: step.now };
+    let (refund_part, settles_refund) = pay_refund(&mut records, kind, amount, settlement);
+    let withdrawn = before.reversed.plus(amount.minus(refund_part));
+    let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn)?;
+    let (reference, place, at, loss) = (reference.clone(), step.place, step.now, Rupiah::ZERO);
+    let mut reversal =
+        Reversal { reference, kind, amount, refund_part, settles_refund, stamps_voided, voids_order, loss, place, at };
+    records.payment.reversals.push(reversal.clone());
+    let after = records.balance();
+    reversal.loss = after.lost.minus(before.lost);
+    *records.payment.reversals.last_mut().expect("it was just added") = reversal.clone();
+    records.payment.lost = after.lost;
+    records.totals.count_balance(before, after);
+    records.totals.reversals += 1;
+    let outcome = outcome(&records.payment, reversal);
+    records.changes.push(Change::Payment(records.payment.clone()));
+    Ok(Decision::done(step.place, outcome, records.into_changes()))
+}
+
+/// Answers a request whose reference is known, or whose total an earlier reversal has reached.
+fn repeated(
+    payment: &Payment,
+    step: Step,
+    reference: &SettlementReference,
+    kind: ReversalKind,
+    stated: ReversedAmount,
+) -> Option<Decision> {
+    let with_totals = || {
+        payment.reversals.iter().scan(Rupiah::ZERO, |total, reversal| {
+            *total = total.plus(reversal.amount);
+            Some((reversal, *total))
+        })
+    };
+    let stated_total = match stated {
+        ReversedAmount::Part(_) => None,
+        ReversedAmount::Total(total) => Some(total),
+        ReversedAmount::Whole => Some(payment.amount),
+    };
+    let replayed = |reversal: &Reversal| Decision::replayed(reversal.place, outcome(payment, reversal.clone()));
+    let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference) else {
+        let stated_total = stated_total?;
+        return with_totals().find(|(_, total)| *total >= stated_total).map(|(reversal, _)| replayed(reversal));
+    };
+    let is_same_amount = stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);
+    Some(match first_unequal([("kind", known.kind == kind), ("amount_idr", is_same_amount)]) {
+        Some(field) => Decision::refused(step.place, Refusal::ReversalReused { field }),
+        None => replayed(known),
+    })
+}
+
+/// Returns the part of `amount` that pays the refund, and whether that settles it.
+fn pay_refund(records: &mut PaidRecords, kind: ReversalKind, amount: Rupiah, settlement: Settlement) -> (Rupiah, bool) {
+    let Some(refund) = &mut records.refund else { return (Rupiah::ZERO, false) };
+    if refund.settled.is_some() {
+        // A clerk who refunds at the gateway may settle before its notification arrives. A
+        // chargeback is never that payout.
+        let accounted = records.payment.reversed().minus(records.payment.withdrawn());
+        let unaccounted = if kind == ReversalKind::Refund { refund.total().minus(accounted) } else { Rupiah::ZERO };
+        return (amount.min(unaccounted), false);
+    }
+    let (part, settles) = (amount.min(refund.amount), amount >= refund.amount);
+    if settles {
+        refund.settled = Some(settlement);
+        records.totals.count_settlement(refund);
+    } else {
+        (refund.amount, refund.returned) = (refund.amount.minus(part), refund.returned.plus(part));
+        records.totals.refunded = records.totals.refunded.plus(part);
+    }
+    records.changes.push(Change::Refund(refund.clone()));
+    (part, settles)
+}
+
+fn outcome(payment: &Payment, reversal: Reversal) -> Outcome {
+    Outcome::PaymentReversed(Box::new(ReversedPayment { payment: payment.name.clone(), order: payment.order, reversal }))
+}

@@ -1,0 +1,31 @@
+//! Where the money of one payment is, apart from its stamps and its refund.
+
+use super::Payment;
+use crate::domain::names::Rupiah;
+use crate::domain::refund::Refund;
+
+/// With these, amount + lost = valid stamps + refund + reversed + fees + held for every payment.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Balance {
+    /// Taken back at the gateway, without having been owed.
+    pub reversed: Rupiah,
+    /// The part of the fee that was not returned.
+    pub fees: Rupiah,
+    /// Kept from voided stamps.
+    pub held: Rupiah,
+    /// The value of stamps that were used or are still valid although their money was returned, and
+    /// money that was returned twice.
+    pub lost: Rupiah,
+}
+
+impl Balance {
+    /// `stamps` is the value of the payment's stamps that are not void.
+    #[must_use]
+    pub fn of(payment: &Payment, stamps: Rupiah, refund: Option<&Refund>) -> Self {
+        let reversed = payment.withdrawn();
+        let given = stamps.plus(refund.map_or(Rupiah::ZERO, Refund::total)).plus(reversed);
+        let kept = payment.amount.minus(given);
+        let fees = kept.min(payment.fee);
+        Self { reversed, fees, held: kept.minus(fees), lost: given.minus(payment.amount) }
+    }
+}

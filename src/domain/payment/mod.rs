@@ -1,0 +1,91 @@
+//! Payments: their outcomes, their ids, and the reversals and corrections that undo them.
+
+mod balance;
+mod correction;
+pub mod ids;
+mod reversal;
+
+pub use balance::Balance;
+pub use correction::{Correction, CorrectionReason, Undone};
+pub use reversal::{Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+
+use super::names::{InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, checked_range};
+use super::series::SerialRange;
+use crate::limits;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Payment {
+    pub name: PaymentName,
+    pub order: OrderId,
+    /// What the buyer paid, including the fee.
+    pub amount: Rupiah,
+    pub outcome: PaymentOutcome,
+    pub recorded: Place,
+    pub recorded_at: LedgerTime,
+    /// The part of `amount` that was paid on top of the price.
+    pub fee: Rupiah,
+    /// Further ids by which the gateway names this payment. Each names only this one.
+    pub aliases: Vec<PaymentId>,
+    /// Oldest first.
+    pub reversals: Vec<Reversal>,
+    /// What the buyer has in stamps and returned money beyond `amount` ([`Balance::lost`]).
+    pub lost: Rupiah,
+}
+
+impl Payment {
+    /// The sum of the reversals.
+    #[must_use]
+    pub fn reversed(&self) -> Rupiah {
+        self.reversals.iter().fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
+    }
+
+    /// The part of the reversals that was not owed as a refund.
+    #[must_use]
+    pub fn withdrawn(&self) -> Rupiah {
+        self.reversals.iter().fold(self.reversed(), |rest, reversal| rest.minus(reversal.refund_part))
+    }
+
+    /// The aliases, as names.
+    pub fn alias_names(&self) -> impl Iterator<Item = PaymentName> + '_ {
+        self.aliases.iter().map(|id| self.name.with_id(id.clone()))
+    }
+}
+
+/// What a gateway reports about a payment besides its id, order and amount.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PaymentDetails {
+    /// The part of the amount that was paid on top of the price.
+    pub fee: Rupiah,
+    /// Ids by which a statement or a refund may name the payment. They need not be unique.
+    pub other_ids: Vec<PaymentId>,
+    /// An id that no other payment may have, such as that of the transaction that confirmed it.
+    pub exclusive_id: Option<PaymentId>,
+}
+
+impl PaymentDetails {
+    /// Checks the limits, for a payment of `amount`.
+    ///
+    /// # Errors
+    /// The first field that breaks its limit, by its name in the request.
+    pub fn check(&self, amount: Rupiah) -> Result<(), (&'static str, InvalidValue)> {
+        checked_range(self.fee.as_idr().into(), 0, amount.as_idr().saturating_sub(1)).map_err(|limit| ("fee_idr", limit))?;
+        let (count, max) = (self.other_ids.len() as i128, limits::PAYMENT_OTHER_IDS_MAX as u64);
+        checked_range(count, 0, max).map(drop).map_err(|limit| ("other_ids", limit))
+    }
+}
+
+/// After `Applied`, listed in order of precedence: the first reason that applies is recorded. Every
+/// outcome except `Applied` creates a [`Refund`](super::Refund) of the full amount. The proto files
+/// keep the same order.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PaymentOutcome {
+    Applied(SerialRange),
+    OrderUnknown,
+    OrderCancelled,
+    OrderVoided,
+    /// A second payment of an issued order.
+    AlreadyPaid,
+    WrongAmount,
+    /// The order had expired, and its series has too few free stamps left.
+    NoStock,
+}

@@ -1,0 +1,77 @@
+//! Encoding of corrections.
+
+use prost::Message;
+
+use super::command::paid_amount;
+use super::reply::{recorded_from_proto, recorded_to_proto};
+use super::{checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use crate::domain::{Correction, CorrectionReason, LedgerTime, PaymentName, Place, Rupiah, Undone};
+use crate::proto::storage as proto;
+use crate::storage::StorageError;
+
+const WHAT: &str = "correction";
+
+#[must_use]
+pub fn encode_correction(correction: &Correction) -> Vec<u8> {
+    correction_to_proto(correction).encode_to_vec()
+}
+
+/// # Errors
+/// [`StorageError::Corrupt`] names the invalid field.
+pub fn decode_correction(bytes: &[u8]) -> Result<Correction, StorageError> {
+    correction_from_proto(&message(WHAT, bytes)?)
+}
+
+pub(super) fn correction_to_proto(correction: &Correction) -> proto::CorrectionRecord {
+    proto::CorrectionRecord {
+        request: Some(request_to_proto(&correction.payment, correction.entry, &correction.reason)),
+        payment: match &correction.undone {
+            Undone::Payment(outcome) => Some(recorded_to_proto(outcome)),
+            Undone::Settlement => None,
+        },
+        order_id: order_id_bytes(correction.order),
+        amount_idr: correction.amount.as_idr(),
+        stamps_voided: correction.stamps_voided,
+        voids_order: correction.voids_order,
+        loss_idr: correction.loss.as_idr(),
+        place: Some(place_to_proto(correction.place)),
+        at_ms: correction.at.0,
+    }
+}
+
+pub(super) fn correction_from_proto(record: &proto::CorrectionRecord) -> Result<Correction, StorageError> {
+    let (payment, entry, reason) = request_from_proto(required(WHAT, "request", record.request.as_ref())?)?;
+    let outcome = record.payment.as_ref().map(|recorded| recorded_from_proto(WHAT, recorded)).transpose()?;
+    Ok(Correction {
+        entry,
+        undone: outcome.map_or(Undone::Settlement, Undone::Payment),
+        payment,
+        order: order_id(WHAT, &record.order_id)?,
+        amount: paid_amount(WHAT, record.amount_idr)?,
+        reason,
+        stamps_voided: record.stamps_voided,
+        voids_order: record.voids_order,
+        loss: Rupiah::from_idr(record.loss_idr),
+        place: place(WHAT, "place", record.place)?,
+        at: LedgerTime(record.at_ms),
+    })
+}
+
+pub(super) fn request_to_proto(payment: &PaymentName, entry: Place, reason: &CorrectionReason) -> proto::CorrectEntry {
+    proto::CorrectEntry {
+        gateway: payment.gateway.to_string(),
+        payment_id: payment.payment_id.to_string(),
+        entry: Some(place_to_proto(entry)),
+        reason: reason.to_string(),
+    }
+}
+
+pub(super) fn request_from_proto(
+    request: &proto::CorrectEntry,
+) -> Result<(PaymentName, Place, CorrectionReason), StorageError> {
+    Ok((
+        payment_name(WHAT, &request.gateway, &request.payment_id)?,
+        place(WHAT, "entry", request.entry)?,
+        checked(WHAT, "reason", CorrectionReason::new(&request.reason))?,
+    ))
+}

@@ -1,0 +1,112 @@
+//! Encoding of payments and their reversals.
+
+use prost::Message;
+
+use super::command::paid_amount;
+use super::reply::{payment_outcome, payment_outcome_to_proto};
+use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use crate::domain::{LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah, SettlementReference};
+use crate::proto::storage as proto;
+use crate::storage::StorageError;
+
+#[must_use]
+pub fn encode_payment(payment: &Payment) -> Vec<u8> {
+    let (outcome, serials) = payment_outcome_to_proto(&payment.outcome);
+    let record = proto::PaymentRecord {
+        gateway: payment.name.gateway.as_str().to_owned(),
+        payment_id: payment.name.payment_id.as_str().to_owned(),
+        order_id: order_id_bytes(payment.order),
+        amount_idr: payment.amount.as_idr(),
+        outcome: outcome.into(),
+        series_code: serials.map(|serials| serials.series.as_str().to_owned()).unwrap_or_default(),
+        first_number: serials.map(|serials| serials.first.get()).unwrap_or_default(),
+        quantity: serials.map(|serials| serials.quantity.get()).unwrap_or_default(),
+        recorded: Some(place_to_proto(payment.recorded)),
+        recorded_at_ms: payment.recorded_at.0,
+        fee_idr: payment.fee.as_idr(),
+        aliases: payment.aliases.iter().map(ToString::to_string).collect(),
+        reversals: payment.reversals.iter().map(reversal_to_proto).collect(),
+        lost_idr: payment.lost.as_idr(),
+    };
+    record.encode_to_vec()
+}
+
+/// # Errors
+/// [`StorageError::Corrupt`] names the invalid field.
+pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
+    let what = "payment record";
+    let record: proto::PaymentRecord = message(what, bytes)?;
+    let outcome = payment_outcome(what, record.outcome, &record.series_code, record.first_number, record.quantity)?;
+    if record.fee_idr >= record.amount_idr.max(1) {
+        return Err(corrupt(what, format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr)));
+    }
+    Ok(Payment {
+        name: payment_name(what, &record.gateway, &record.payment_id)?,
+        order: order_id(what, &record.order_id)?,
+        amount: paid_amount(what, record.amount_idr)?,
+        outcome,
+        recorded: place(what, "recorded", record.recorded)?,
+        recorded_at: LedgerTime(record.recorded_at_ms),
+        fee: Rupiah::from_idr(record.fee_idr),
+        aliases: payment_ids(what, "aliases", &record.aliases)?,
+        reversals: record.reversals.iter().map(reversal_from_proto).collect::<Result<_, _>>()?,
+        lost: Rupiah::from_idr(record.lost_idr),
+    })
+}
+
+pub(super) fn payment_ids(what: &str, field: &str, ids: &[String]) -> Result<Vec<PaymentId>, StorageError> {
+    ids.iter().map(|id| checked(what, field, PaymentId::new(id))).collect()
+}
+
+pub(super) const fn reversal_kind(is_chargeback: bool) -> ReversalKind {
+    if is_chargeback { ReversalKind::Chargeback } else { ReversalKind::Refund }
+}
+
+fn reversal_to_proto(reversal: &Reversal) -> proto::Reversal {
+    proto::Reversal {
+        reference: reversal.reference.to_string(),
+        is_chargeback: reversal.kind == ReversalKind::Chargeback,
+        amount_idr: reversal.amount.as_idr(),
+        refund_part_idr: reversal.refund_part.as_idr(),
+        settles_refund: reversal.settles_refund,
+        stamps_voided: reversal.stamps_voided,
+        voids_order: reversal.voids_order,
+        loss_idr: reversal.loss.as_idr(),
+        place: Some(place_to_proto(reversal.place)),
+        at_ms: reversal.at.0,
+    }
+}
+
+fn reversal_from_proto(reversal: &proto::Reversal) -> Result<Reversal, StorageError> {
+    let what = "reversal";
+    Ok(Reversal {
+        reference: checked(what, "reference", SettlementReference::new(&reversal.reference))?,
+        kind: reversal_kind(reversal.is_chargeback),
+        amount: paid_amount(what, reversal.amount_idr)?,
+        refund_part: Rupiah::from_idr(reversal.refund_part_idr),
+        settles_refund: reversal.settles_refund,
+        stamps_voided: reversal.stamps_voided,
+        voids_order: reversal.voids_order,
+        loss: Rupiah::from_idr(reversal.loss_idr),
+        place: place(what, "place", reversal.place)?,
+        at: LedgerTime(reversal.at_ms),
+    })
+}
+
+pub(super) fn reversed_to_proto(reversed: &ReversedPayment) -> proto::PaymentReversed {
+    proto::PaymentReversed {
+        gateway: reversed.payment.gateway.to_string(),
+        payment_id: reversed.payment.payment_id.to_string(),
+        order_id: order_id_bytes(reversed.order),
+        reversal: Some(reversal_to_proto(&reversed.reversal)),
+    }
+}
+
+pub(super) fn reversed_from_proto(reversed: &proto::PaymentReversed) -> Result<ReversedPayment, StorageError> {
+    let what = "reversed payment";
+    Ok(ReversedPayment {
+        payment: payment_name(what, &reversed.gateway, &reversed.payment_id)?,
+        order: order_id(what, &reversed.order_id)?,
+        reversal: reversal_from_proto(required(what, "reversal", reversed.reversal.as_ref())?)?,
+    })
+}

@@ -1,0 +1,89 @@
+//! `stampede.admin.v1.PaymentService`: reversals, corrections and voids for the seller's fault.
+
+use std::sync::Arc;
+
+use tonic::{Request, Response, Status};
+
+use super::Admin;
+use crate::domain::{Command, Outcome};
+use crate::proto::admin::payment_service_server::PaymentService;
+use crate::proto::{admin, v1};
+use crate::transport::errors::{Failure, Reason};
+use crate::transport::handler::Handler;
+use crate::transport::ledger_node::ClusterNode;
+use crate::transport::metrics::CallMetrics;
+use crate::transport::security::Rights;
+use crate::transport::wire::validate::{self, BadField};
+use crate::transport::wire::{self, deadline};
+
+pub(in crate::transport) struct Payments {
+    handler: Handler<ClusterNode>,
+    calls: Arc<CallMetrics>,
+}
+
+impl Admin {
+    /// Creates the `PaymentService` of the same port.
+    pub(in crate::transport) fn payments(&self) -> Payments {
+        Payments { handler: self.handler.clone(), calls: self.calls.clone() }
+    }
+}
+
+impl Payments {
+    /// Executes a request. `respond` returns `None` for the outcome of another command.
+    async fn execute<Q, A>(
+        &self,
+        request: Request<Q>,
+        validate: fn(&Q) -> Result<Command, BadField>,
+        respond: fn(Option<v1::Receipt>, Outcome) -> Option<A>,
+    ) -> Result<Response<A>, Status> {
+        let command = Rights::of(&request).attribute(validate(request.get_ref()).map_err(Failure::from)?)?;
+        let submitted = self.handler.submit(vec![command], deadline::budget(request.metadata())).await?;
+        let unexpected = || Failure::new(Reason::OutcomeUnknown, "the ledger's reply does not match the command");
+        let reply = submitted.replies.into_iter().next().ok_or_else(unexpected)?;
+        let receipt = Some(wire::receipt(reply.place, reply.replayed, submitted.term));
+        match reply.outcome {
+            Outcome::Refused(refusal) => Err(Failure::refused(refusal, receipt).status()),
+            outcome => Ok(Response::new(respond(receipt, outcome).ok_or_else(unexpected)?)),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl PaymentService for Payments {
+    async fn reverse_payment(
+        &self,
+        request: Request<admin::ReversePaymentRequest>,
+    ) -> Result<Response<admin::ReversePaymentResponse>, Status> {
+        let respond = |receipt, outcome| match outcome {
+            Outcome::PaymentReversed(reversed) => {
+                Some(admin::ReversePaymentResponse { receipt, reversed: Some(wire::reversed_payment(&reversed)) })
+            }
+            _ => None,
+        };
+        self.calls.reverse_payment.count(self.execute(request, validate::reverse_payment, respond)).await
+    }
+
+    async fn correct_entry(
+        &self,
+        request: Request<admin::CorrectEntryRequest>,
+    ) -> Result<Response<admin::CorrectEntryResponse>, Status> {
+        let respond = |receipt, outcome| match outcome {
+            Outcome::EntryCorrected(correction) => {
+                Some(admin::CorrectEntryResponse { receipt, correction: Some(wire::correction(&correction)) })
+            }
+            _ => None,
+        };
+        self.calls.correct_entry.count(self.execute(request, validate::correct_entry, respond)).await
+    }
+
+    async fn void_for_seller_fault(
+        &self,
+        request: Request<v1::VoidOrderRequest>,
+    ) -> Result<Response<v1::VoidOrderResponse>, Status> {
+        let respond = |receipt, outcome| match outcome {
+            Outcome::OrderVoided { refund } => Some(v1::VoidOrderResponse { receipt, refund_idr: wire::idr(refund) }),
+            _ => None,
+        };
+        self.calls.void_for_seller_fault.count(self.execute(request, validate::void_for_seller_fault, respond)).await
+    }
+}

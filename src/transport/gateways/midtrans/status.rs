@@ -1,0 +1,175 @@
+//! Interpretation of a GET Status response, which is authoritative and current.
+
+use serde::Deserialize;
+
+use super::{Charge, Meaning, Returned, Status, amount_of, interpret};
+use crate::domain::{PaymentId, ReversalKind, Rupiah};
+use crate::transport::gateways::ReportedStatus;
+use crate::transport::gateways::fields::{check_currency, read_json};
+
+/// Current status of a charge, which may differ from what a notification reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::transport::gateways) enum ChargeStatus {
+    /// It was paid. Some or all of the money may have gone back since.
+    Paid(Confirmed),
+    /// It has ended, but not by a refund or chargeback. The text is Midtrans' status. The reversal
+    /// is set if it was cancelled or denied, which can also happen to a paid charge.
+    Ended(String, Option<Returned>),
+    /// Not paid, or not with this amount. The text is Midtrans' status.
+    NotPaid(String),
+    /// The merchant that owns the key has no such charge.
+    NotFound,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::transport::gateways) struct Confirmed {
+    pub(in crate::transport::gateways) amount: Rupiah,
+    pub(in crate::transport::gateways) fee: Option<Rupiah>,
+    pub(in crate::transport::gateways) returned: Option<Returned>,
+    /// Set if only the notification's unsigned `transaction_id` links the response to the charge.
+    /// That transaction must confirm no other payment.
+    pub(in crate::transport::gateways) sole_link: Option<PaymentId>,
+}
+
+/// The id by which Midtrans was asked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum AskedBy {
+    Order,
+    Transaction(PaymentId),
+}
+
+#[derive(Deserialize)]
+struct StatusResponse {
+    #[serde(default)]
+    status_code: String,
+    #[serde(default)]
+    order_id: String,
+    #[serde(default)]
+    gross_amount: String,
+    #[serde(flatten)]
+    status: Status,
+}
+
+impl StatusResponse {
+    /// For some methods (DANA), the response has the transaction's id in place of the merchant's.
+    fn describes(&self, charge: &Charge, asked: &AskedBy) -> bool {
+        let transaction = self.status.transaction();
+        let is_same_transaction = transaction.is_some() && transaction == charge.transaction_id.as_deref();
+        let hides_order = *asked == AskedBy::Order || transaction == Some(&self.order_id);
+        self.order_id == charge.order_id || (is_same_transaction && hides_order)
+    }
+}
+
+/// Parses a GET Status response. Returns `None` if Midtrans does not accept the server key.
+/// Midtrans reports that, like any other failure, in the `status_code` of the body, and the HTTP
+/// status may still be 200.
+///
+/// # Errors
+/// The response is not the status of this charge.
+pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Result<Option<ChargeStatus>, String> {
+    let current: StatusResponse = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
+    match current.status_code.as_str() {
+        "200" | "201" | "202" | "407" => {}
+        "401" => return Ok(None),
+        "404" => return Ok(Some(ChargeStatus::NotFound)),
+        other => return Err(format!("status_code {other:?}")),
+    }
+    let (status, is_ours) = (&current.status, current.describes(charge, asked));
+    if !is_ours && *asked != AskedBy::Order {
+        return Ok(Some(ChargeStatus::NotFound));
+    }
+    let returned = status.returned();
+    match interpret(&current.status_code, status) {
+        Meaning::Paid => {}
+        Meaning::Other(ReportedStatus::Reversed(_)) if returned.is_some() => {}
+        Meaning::Other(ReportedStatus::Reversed(words)) if status.transaction_status.starts_with("partial_") => {
+            return Ok(Some(ChargeStatus::NotPaid(format!("{words} and no refund_amount"))));
+        }
+        Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => {
+            let may_reverse =
+                current.order_id == charge.order_id && ["cancel", "deny"].contains(&status.transaction_status.as_str());
+            return Ok(Some(ChargeStatus::Ended(
+                words,
+                may_reverse.then_some(Returned { kind: ReversalKind::Refund, total: None }),
+            )));
+        }
+        Meaning::Other(ReportedStatus::Unknown(words)) => return Ok(Some(ChargeStatus::NotPaid(words))),
+        Meaning::Other(_) => return Ok(Some(ChargeStatus::NotPaid(status.transaction_status.clone()))),
+    }
+    if !is_ours {
+        return Err("the response describes a different charge".to_owned());
+    }
+    let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let Some(amount) = amount.filter(|amount| charge.amount.is_none_or(|signed| signed == *amount)) else {
+        return Ok(Some(ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))));
+    };
+    let sole_link = match asked {
+        AskedBy::Transaction(id) if current.order_id != charge.order_id => Some(id.clone()),
+        _ => None,
+    };
+    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: status.fee(amount), returned, sole_link })))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
+
+    fn status(
+        asked: &AskedBy,
+        order_id: &str,
+        status_code: &str,
+        gross_amount: &str,
+        status: &str,
+    ) -> Result<Option<ChargeStatus>, String> {
+        let (amount, transaction_id) = (Some(Rupiah::from_idr(20_000)), Some("T1".to_owned()));
+        let charge = Charge { order_id: ORDER.to_owned(), amount, transaction_id, is_ambiguous: false };
+        let transaction = if *asked == AskedBy::Order { "T2" } else { "T1" };
+        let body = json!({
+            "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,
+            "fraud_status": "accept", "transaction_id": transaction,
+        });
+        parse_status(&charge, asked, body.to_string().as_bytes())
+    }
+
+    fn paid(returned: Option<Returned>, sole_link: Option<PaymentId>) -> Result<Option<ChargeStatus>, String> {
+        Ok(Some(ChargeStatus::Paid(Confirmed { amount: Rupiah::from_idr(20_000), fee: None, returned, sole_link })))
+    }
+
+    #[test]
+    fn current_status_must_match_charge_and_amount() {
+        let answer =
+            |order_id, status_code, gross_amount, told| status(&AskedBy::Order, order_id, status_code, gross_amount, told);
+        let whole = Some(Returned { kind: ReversalKind::Refund, total: None });
+        for told in ["capture", "settlement"] {
+            assert_eq!(answer(ORDER, "200", "20000.00", told), paid(None, None));
+        }
+        assert_eq!(answer(ORDER, "200", "20000.00", "refund"), paid(whole, None));
+        for (told, reversal) in [("cancel", whole), ("deny", whole), ("expire", None)] {
+            let ended = answer(ORDER, "202", "20000.00", told);
+            assert!(matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(told) && it == reversal));
+        }
+        assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));
+        assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(ChargeStatus::NotPaid(_)))));
+        assert!(matches!(answer(ORDER, "200", "20000.00", "partial_refund"), Ok(Some(ChargeStatus::NotPaid(_)))));
+        assert!(answer("another", "200", "20000.00", "settlement").is_err());
+        assert!(answer("another", "200", "20000.00", "refund").is_err());
+        assert_eq!(answer("", "401", "", ""), Ok(None));
+        assert_eq!(answer("", "404", "", ""), Ok(Some(ChargeStatus::NotFound)));
+        for no_status in ["", "400", "429", "500", "503"] {
+            assert!(answer(ORDER, no_status, "20000.00", "settlement").is_err(), "{no_status}");
+        }
+    }
+
+    #[test]
+    fn transaction_of_another_order_confirms_nothing() {
+        let id = PaymentId::new("T1").unwrap();
+        let answer = |order_id| status(&AskedBy::Transaction(id.clone()), order_id, "200", "20000.00", "settlement");
+        assert_eq!(answer(ORDER), paid(None, None));
+        assert_eq!(answer("T1"), paid(None, Some(id.clone())));
+        assert_eq!(answer("another"), Ok(Some(ChargeStatus::NotFound)));
+    }
+}

@@ -1,0 +1,69 @@
+//! Fees, further ids and reversals in Xendit's notifications.
+//!
+//! | event | reversal | amount |
+//! |---|---|---|
+//! | `refund.succeeded` | `data.id` | `data.amount` |
+//! | `ewallet.refund` | `data.id` | `data.refund_amount` |
+//! | `ewallet.void`, or a payment event with the status VOIDED | | all |
+//!
+//! A dispute may still be won, and its events have no documented form, so it is left to an operator.
+
+use serde_json::Value;
+
+use super::Fields;
+use crate::domain::{PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::transport::gateways::fields::{Field, check_currency, payment_of, whole_rupiah};
+use crate::transport::gateways::{ForeignIds, ReportedReversal, Source};
+
+/// Returns the names that the present ones of `ids` have in the ledger.
+fn names(ids: &[Option<&String>], order: Field<'_>, foreign: &ForeignIds) -> Vec<PaymentName> {
+    ids.iter().filter_map(|id| payment_of(Source::Xendit, foreign, Field::new("id", *id), order).ok()).collect()
+}
+
+/// Reads whole rupiah from a JSON string or number. A discount is negative.
+fn signed_rupiah(value: &Value) -> Option<i64> {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let (sign, text) = text.strip_prefix('-').map_or((1, text.as_str()), |rest| (-1, rest));
+    whole_rupiah(Field { name: "value", text }).ok().map(|idr| sign * idr)
+}
+
+pub(super) fn of_payment(
+    fields: &Fields,
+    name: &PaymentName,
+    amount: Rupiah,
+    order: Field<'_>,
+    foreign: &ForeignIds,
+) -> PaymentDetails {
+    let items = fields.fees.as_ref().and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+    let sum = items.iter().try_fold(0i64, |sum, item| sum.checked_add(signed_rupiah(item.get("value")?)?));
+    let fee = sum.and_then(|idr| Rupiah::payment(idr).ok()).filter(|fee| *fee < amount).unwrap_or_default();
+    // A statement names a virtual account's payment by its `id`, and an invoice's by its
+    // `payment_id`. A refund may name the payment request, unless that has many payments.
+    let is_reusable = fields.request_type.as_ref().is_some_and(|kind| kind == "REUSABLE_PAYMENT_CODE");
+    let account_payment = fields.id.as_ref().filter(|_| fields.callback_virtual_account_id.is_some());
+    let ids = [account_payment, fields.payment_id.as_ref(), fields.payment_request_id.as_ref().filter(|_| !is_reusable)];
+    let other_ids =
+        names(&ids, order, foreign).into_iter().filter(|other| other != name).map(|other| other.payment_id).collect();
+    PaymentDetails { fee, other_ids, exclusive_id: None }
+}
+
+pub(super) fn reversal(event: &str, data: &Fields, order: Field<'_>, foreign: &ForeignIds) -> Option<ReportedReversal> {
+    check_currency(data.currency.as_deref()).ok()?;
+    let kind = ReversalKind::Refund;
+    if data.status.as_deref() == Some("VOIDED") || data.void_status.as_ref().is_some_and(|void| void == "SUCCEEDED") {
+        let (names, reference) =
+            (names(&[data.payment_id.as_ref(), data.id.as_ref()], order, foreign), SettlementReference::new("void").ok()?);
+        return Some(ReportedReversal { names, reference, kind, amount: ReversedAmount::Whole });
+    }
+    let idr = match (event, data.status.as_deref()) {
+        ("refund.succeeded", Some("SUCCEEDED")) => whole_rupiah(Field::new("amount", data.amount.as_ref())).ok(),
+        ("ewallet.refund", Some("SUCCEEDED")) => data.refund_amount.as_ref().and_then(signed_rupiah),
+        _ => None,
+    };
+    let amount = ReversedAmount::Part(Rupiah::payment(idr?).ok()?);
+    let own = names(&[data.id.as_ref()], order, foreign).pop()?;
+    let ids = [&data.payment_id, &data.invoice_id, &data.charge_id, &data.payment_request_id].map(Option::as_ref);
+    // Its `reference_id` is the refund's own, which none of the payment's ids is made of.
+    let names = names(&ids, Field { text: "", ..order }, foreign);
+    Some(ReportedReversal { names, reference: SettlementReference::new(own.payment_id.as_str()).ok()?, kind, amount })
+}
