@@ -1,4 +1,5 @@
-//! Closed-loop buyers: unary, batch and stream. Every order is placed, then paid, each acknowledged.
+//! Closed-loop buyers: unary, batch and stream. Every order is placed, then paid, each
+//! acknowledged.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -62,6 +63,7 @@ impl Buyer {
             payment_id: order_id.into(),
             order_id: order_id.into(),
             amount_idr: 20_000,
+            ..Default::default()
         }
     }
 }
@@ -96,7 +98,8 @@ impl fmt::Display for Window {
     }
 }
 
-/// Runs `callers` copies of `call` for `length`; a call returns how many orders it finished. The first that fails ends all.
+/// Runs `callers` copies of `call` for `length`; a call returns how many orders it finished. The
+/// first that fails ends all.
 async fn window<F, Fut>(callers: usize, length: Duration, make: impl Fn(usize) -> F) -> Result<Window, BenchError>
 where
     F: FnMut() -> Fut + Send + 'static,

@@ -588,6 +588,14 @@ groups:
           summary: 'Many payments in {{ $labels.cluster }} issue no stamps'
           description: '{{ $value | humanizePercentage }} of the payments in 5 minutes became refunds due.'
           runbook_url: runbooks/StampedePaymentsNotIssuing.md
+      - alert: StampedeMoneyLost
+        expr: max by (cluster, job) (stampede_lost_idr) - max by (cluster, job) (stampede_lost_idr offset 1h) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} has lost money to a reversal or a correction'
+          description: 'Rp{{ $value }} were lost in the last hour: stamps are valid although their money is gone, or money was returned twice.'
+          runbook_url: runbooks/StampedeMoneyLost.md
       - alert: StampedeRefundsOverdue
         expr: cluster:stampede_oldest_refund_due_age_seconds:max > 86400
         for: 15m

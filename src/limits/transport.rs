@@ -72,8 +72,8 @@ pub const NEW_ORDER_CALLS_MAX: usize = 600;
 /// leaves enough orders to share a log entry and its sync.
 pub const NEW_ORDER_CALLS_MIN: usize = 64;
 /// Latency of a new order above which the limit falls. The slowest orders take two or three times
-/// this, which concurrent payments can afford ([`WEBHOOK_RESPONSE_TIMEOUT`]). A target of 250 ms gives
-/// smaller entries and an eighth less goodput in `overload-3x`.
+/// this, which concurrent payments can afford ([`WEBHOOK_RESPONSE_TIMEOUT`]). A target of 250 ms
+/// gives smaller entries and an eighth less goodput in `overload-3x`.
 pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
 /// Lower bound of that target, so that one caller's short deadline cannot get other callers shed.
 pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);

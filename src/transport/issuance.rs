@@ -12,7 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tonic::{Code, Request, Response, Status, Streaming};
 
 use crate::consensus::{Consistency, StreamOrder};
-use crate::domain::payment::ids;
+use crate::domain::ledger::payment_ids;
 use crate::domain::serial_code::{self, Forged};
 use crate::domain::{
     Caller, DocumentDigest, LedgerView, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys,
@@ -112,7 +112,7 @@ impl<N: LedgerNode> Issuance<N> {
 /// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
 /// orders.
 fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
-    let Some(payment) = ids::find(view, name)? else { return Ok(None) };
+    let Some(payment) = payment_ids::find(view, name)? else { return Ok(None) };
     let is_visible = match caller {
         Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
         Some(caller) if caller.role == Role::Portal => {

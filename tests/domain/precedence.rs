@@ -8,6 +8,7 @@ use crate::support::{quantity, series_code, stamp};
 
 const PUBLIC: &str = include_str!("../../proto/stampede/v1/issuance.proto");
 const OPERATORS: &str = include_str!("../../proto/stampede/admin/v1/admin.proto");
+const PAYMENTS: &str = include_str!("../../proto/stampede/admin/v1/payments.proto");
 const STORED: &str = include_str!("../../proto/stampede/storage/v1/storage.proto");
 
 /// All of them, in the order of the enum.
@@ -21,6 +22,8 @@ fn refusals() -> Vec<Refusal> {
         Refusal::PaymentIdReused { field },
         Refusal::RefundReused { field },
         Refusal::PolicyVersionReused { field },
+        Refusal::ReversalReused { field },
+        Refusal::CorrectionReused { field },
         Refusal::SerialKeyReused,
         Refusal::OtherSerialKey,
         Refusal::FloorRequired,
@@ -37,6 +40,12 @@ fn refusals() -> Vec<Refusal> {
         Refusal::VoidWindowClosed,
         Refusal::RefundAmountWrong,
         Refusal::PolicyVersionSkipped,
+        Refusal::PaymentUnknown,
+        Refusal::EntryUnknown,
+        Refusal::PaymentReversed,
+        Refusal::RefundSettled,
+        Refusal::ReversalTooLarge,
+        Refusal::ReversalsFull,
     ];
     assert!(all.is_sorted(), "not the order of the enum");
     // A new refusal does not compile here until it stands above too.
@@ -49,6 +58,9 @@ fn refusals() -> Vec<Refusal> {
             Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
             Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed | Refusal::FloorRequired => {}
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
+            Refusal::ReversalReused { .. } | Refusal::CorrectionReused { .. } | Refusal::PaymentUnknown => {}
+            Refusal::EntryUnknown | Refusal::PaymentReversed | Refusal::RefundSettled => {}
+            Refusal::ReversalTooLarge | Refusal::ReversalsFull => {}
         }
     }
     all
@@ -97,7 +109,7 @@ fn protos_list_refusals_in_precedence_order() {
     // The other methods of the operators are no commands: the ledger refuses none of them.
     let commands = ["OpenSeries", "RotateSerialKey", "SetPolicy", "SettleRefund"];
     let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
-    let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).collect();
+    let methods: Vec<_> = methods(PUBLIC).into_iter().chain(of_operators).chain(methods(PAYMENTS)).collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
     // The level and the role are checked for every command alike, so a file's header documents
     // them.

@@ -70,8 +70,9 @@ fn history() -> impl Strategy<Value = Vec<(u64, Command)>> {
     })
 }
 
-/// The entries in batches, as storage applies them: an overlay for each batch, whose edits are taken after each entry.
-fn play_in_batches(entries: &[(u64, Command)], batch_sizes: &[usize]) -> (MemoryLedger, Vec<Reply>) {
+/// The entries in batches, as storage applies them: an overlay for each batch, whose edits are
+/// taken after each entry.
+pub(crate) fn play_in_batches(entries: &[(u64, Command)], batch_sizes: &[usize]) -> (MemoryLedger, Vec<Reply>) {
     let mut ledger = MemoryLedger::default();
     let mut replies = Vec::new();
     let mut rest = (1_u64..).zip(entries).collect::<Vec<_>>();
@@ -96,7 +97,7 @@ fn play_in_batches(entries: &[(u64, Command)], batch_sizes: &[usize]) -> (Memory
     (ledger, replies)
 }
 
-fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<Reply>) {
+pub(crate) fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<Reply>) {
     let mut ledger = MemoryLedger::default();
     let replies = (1..).zip(entries).map(|(index, (at, command))| execute(&mut ledger, index, *at, command)).collect();
     (ledger, replies)
@@ -166,7 +167,8 @@ proptest! {
         }
     }
 
-    /// G4, from the outside: every accepted payment is received money, and either its stamps or it itself is accounted for.
+    /// G4, from the outside: every accepted payment is received money, and either its stamps or it
+    /// itself is accounted for.
     #[test]
     fn money_adds_up_from_replies_alone(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
@@ -200,7 +202,8 @@ proptest! {
         prop_assert_eq!(received, issued + held + due + refunded);
     }
 
-    /// V5 from the answers alone: whatever raced, no order has serials that were issued and money that goes back for them.
+    /// V5 from the answers alone: whatever raced, no order has serials that were issued and money
+    /// that goes back for them.
     #[test]
     fn order_is_issued_or_refunded_never_both(entries in history()) {
         let (ledger, replies) = play_one_by_one(&entries);
@@ -295,6 +298,7 @@ proptest! {
                     before.map(Change::Policy)
                 }
                 Change::Totals(_) => base.totals().map(Change::Totals).ok(),
+                Change::Correction(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => unreachable!("see `money.rs`"),
             };
             prop_assert_eq!(&edit.before, &before);
         }

@@ -2,8 +2,9 @@
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, PaymentId, PaymentName, Place,
-    PolicyTerms, Quantity, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
+    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId,
+    PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity, Reply, ReversalKind, ReversedAmount, Rupiah,
+    SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
 };
 
 pub(crate) const FACE_VALUE_IDR: u64 = 10_000;
@@ -65,6 +66,38 @@ pub(crate) fn pay_through(gateway: &str, payment: &str, order: u8, amount_idr: u
     let gateway = Gateway::new(gateway).expect("valid");
     let payment = PaymentName { gateway, ..payment_name(payment) };
     Command::RecordPayment { payment, order: order_id(order), amount: Rupiah::from_idr(amount_idr) }
+}
+
+/// Adds a fee and further ids to a `RecordPayment`. An id that begins with `!` is exclusive.
+pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Command {
+    let Command::RecordPayment { payment, order, amount } = command else { panic!("not a payment") };
+    let id = |text: &str| PaymentId::new(text).expect("valid");
+    let details = PaymentDetails {
+        fee: Rupiah::from_idr(fee_idr),
+        other_ids: ids.iter().filter(|text| !text.starts_with('!')).map(|text| id(text)).collect(),
+        exclusive_id: ids.iter().find_map(|text| text.strip_prefix('!')).map(id),
+    };
+    Command::record_payment(payment, order, amount, details)
+}
+
+/// A reference that begins with `c` is that of a chargeback.
+pub(crate) fn reverse(payment: &str, reference: &str, amount: ReversedAmount) -> Command {
+    let kind = if reference.starts_with('c') { ReversalKind::Chargeback } else { ReversalKind::Refund };
+    Command::ReversePayment {
+        payment: payment_name(payment),
+        reference: SettlementReference::new(reference).expect("valid"),
+        kind,
+        amount,
+    }
+}
+
+pub(crate) fn correct(payment: &str, log_index: u64) -> Command {
+    let reason = CorrectionReason::new("mistyped").expect("valid");
+    Command::CorrectEntry { payment: payment_name(payment), entry: Place { log_index, offset: 0 }, reason }
+}
+
+pub(crate) fn void_for_seller(order: u8) -> Command {
+    Command::VoidForSellerFault { order: order_id(order) }
 }
 
 pub(crate) fn cancel(order: u8) -> Command {

@@ -89,8 +89,16 @@ impl Checks {
     /// Checks the state transitions of the records that an entry changed. New records are skipped,
     /// because the same entry may advance them further.
     pub fn check_transitions(&self, node_id: u64, edits: &[Edit]) {
+        let is_corrected =
+            |name: &_| edits.iter().any(|edit| matches!(&edit.after, Change::Correction(it) if it.payment == *name));
         for edit in edits {
             let judged = match (&edit.before, &edit.after) {
+                (Some(Change::Payment(before)), _) if is_corrected(&before.name) => Ok(()),
+                (Some(Change::Refund(before)), _) if is_corrected(&before.payment) => Ok(()),
+                (Some(Change::Payment(before)), Change::PaymentRemoved(_)) => {
+                    invariants::payment_never_changed(Some(before), None)
+                }
+                (Some(Change::Refund(before)), Change::RefundRemoved(_)) => invariants::refund_only_settled(Some(before), None),
                 (Some(Change::Order(before)), Change::Order(after)) => {
                     invariants::order_transition_is_valid(Some(before), Some(after))
                 }

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
 use stampede::domain::{
-    Change, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay, Payment, PaymentName,
-    Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
+    Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay, Payment,
+    PaymentId, PaymentName, Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use stampede::storage::audit::{Chain, Replay};
 use stampede::storage::digest::EncodedRecord;
@@ -406,6 +406,16 @@ impl LedgerView for SimView {
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
         let Ok(found) = self.0.records.refund(payment);
+        Ok(found)
+    }
+
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+        let Ok(found) = self.0.records.alias(alias);
+        Ok(found)
+    }
+
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
+        let Ok(found) = self.0.records.correction(entry);
         Ok(found)
     }
 

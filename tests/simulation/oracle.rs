@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede::domain::{
     Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState, Outcome, Payment, PaymentName,
-    PaymentOutcome, Place, Reply, SerialRange, SeriesCode, StampNumber,
+    PaymentOutcome, Place, Reply, SerialRange, SeriesCode, SettlementReference, StampNumber, Undone,
 };
 
 use crate::world::World;
@@ -37,6 +37,11 @@ pub enum Id {
     Stamp(OrderId, DocumentDigest),
     Settle(PaymentName),
     Policy(u32),
+    Reverse(PaymentName, SettlementReference),
+    Correct(Place),
+    SellerVoid(OrderId),
+    /// The attempts of an entry that was corrected, which frees its id.
+    Corrected(Place),
 }
 
 impl Id {
@@ -46,7 +51,12 @@ impl Id {
             Command::Attributed(_) => Self::of(command.action()),
             Command::OpenSeries(terms) => Some(Self::Series(terms.code())),
             Command::PlaceOrder { order, .. } => Some(Self::Order(*order)),
-            Command::RecordPayment { payment, .. } => Some(Self::Payment(payment.clone())),
+            Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => {
+                Some(Self::Payment(payment.clone()))
+            }
+            Command::ReversePayment { payment, reference, .. } => Some(Self::Reverse(payment.clone(), reference.clone())),
+            Command::CorrectEntry { entry, .. } => Some(Self::Correct(*entry)),
+            Command::VoidForSellerFault { order } => Some(Self::SellerVoid(*order)),
             Command::CancelOrder { order } => Some(Self::Cancel(*order)),
             Command::VoidOrder { order } => Some(Self::Void(*order)),
             Command::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
@@ -140,10 +150,17 @@ impl Oracle {
                 }
                 state.latest = latest.max(Some(reply.place));
                 if let Outcome::PaymentRecorded(PaymentOutcome::Applied(range)) = &reply.outcome
-                    && let Command::RecordPayment { order, .. } = command
+                    && let Command::RecordPayment { order, .. } | Command::RecordDetailedPayment { order, .. } = command
                 {
                     state.issued.insert(*order, reply.place);
                     found.extend(state.sighted(*order, *range));
+                }
+                if let Outcome::EntryCorrected(correction) = &reply.outcome
+                    && !state.attempts.contains_key(&Id::Corrected(correction.entry))
+                {
+                    let freed = if correction.undone == Undone::Settlement { Id::Settle } else { Id::Payment };
+                    let attempts = state.attempts.remove(&freed(correction.payment.clone())).expect("it was acknowledged");
+                    state.attempts.insert(Id::Corrected(correction.entry), attempts);
                 }
                 if let Outcome::DocumentStamped { series, number } = reply.outcome
                     && let Command::StampDocument { order, document } = command
@@ -312,11 +329,16 @@ impl State {
         found
     }
 
-    /// Finds voids, stampings, settlements and policies that no client can have requested.
+    /// Finds the entries after an issue that no client can have requested.
     fn phantoms_after_issue(&mut self, node_id: u64, ledger: &MemoryLedger) -> Vec<Found> {
         let mut found = Vec::new();
         for order in ledger.all_orders() {
-            if matches!(order.state, OrderState::Voided { .. }) && !self.could_be(&Id::Void(order.id), |_| true) {
+            // The domain's invariants tie revoked stamps to reversals and corrections.
+            let is_requested = [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be(&id(order.id), |_| true));
+            if matches!(order.state, OrderState::Voided { .. })
+                && !is_requested
+                && order.revoked_stamps() < order.quantity.get()
+            {
                 found.push(("PhantomVoid", format!("n{node_id}: no client can have voided {order:?}")));
             }
         }
@@ -332,8 +354,21 @@ impl State {
                 matches!(command, Command::SettleRefund { amount, reference, .. }
                 if (*amount, reference) == (refund.amount, &settled.reference))
             };
-            if !self.could_be(&Id::Settle(refund.payment.clone()), is_body) {
+            let is_by_reversal = self.could_be(&Id::Reverse(refund.payment.clone(), settled.reference.clone()), |_| true);
+            if !is_by_reversal && !self.could_be(&Id::Settle(refund.payment.clone()), is_body) {
                 found.push(("PhantomSettlement", format!("n{node_id}: no client can have settled {refund:?}")));
+            }
+        }
+        for (payment, reversal) in
+            ledger.all_payments().flat_map(|payment| payment.reversals.iter().map(move |it| (payment, it)))
+        {
+            if !self.could_be(&Id::Reverse(payment.name.clone(), reversal.reference.clone()), |_| true) {
+                found.push(("PhantomReversal", format!("n{node_id}: no client can have sent {reversal:?}")));
+            }
+        }
+        for correction in ledger.all_corrections() {
+            if !self.could_be(&Id::Correct(correction.entry), |_| true) {
+                found.push(("PhantomCorrection", format!("n{node_id}: no client can have sent {correction:?}")));
             }
         }
         for policy in ledger.all_policies() {
@@ -356,20 +391,27 @@ fn is_body_of_order(command: &Command, record: &Order) -> bool {
 }
 
 fn is_body_of_payment(command: &Command, record: &Payment) -> bool {
-    matches!(command, Command::RecordPayment { payment, order, amount }
+    matches!(command, Command::RecordPayment { payment, order, amount } | Command::RecordDetailedPayment { payment, order, amount, .. }
         if (payment, order, amount) == (&record.name, &record.order, &record.amount))
 }
 
 /// The ledger holds what was acknowledged.
 fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Outcome) -> Result<(), String> {
     let Ok(kept) = match command {
+        _ if ledger.peek_correction(place).is_some() => Ok(true),
+        Command::CorrectEntry { entry, .. } => {
+            Ok(matches!(outcome, Outcome::EntryCorrected(told) if ledger.peek_correction(*entry) == Some(told) && told.place == place))
+        }
+        Command::ReversePayment { payment, .. } => Ok(ledger.peek_payment(payment).is_some_and(|payment| {
+            matches!(outcome, Outcome::PaymentReversed(told) if payment.reversals.contains(&told.reversal) && told.reversal.place == place)
+        })),
         Command::OpenSeries(terms) => {
             ledger.series(terms.code()).map(|series| series.is_some_and(|series| series.opened == place))
         }
         Command::PlaceOrder { order, .. } => ledger
             .order(*order)
             .map(|order| order.is_some_and(|order| order.placed == place && is_body_of_order(command, &order))),
-        Command::RecordPayment { payment, .. } => ledger.payment(payment).map(|payment| {
+        Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => ledger.payment(payment).map(|payment| {
             payment.is_some_and(|payment| {
                 payment.recorded == place
                     && is_body_of_payment(command, &payment)
@@ -379,10 +421,10 @@ fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Out
         Command::CancelOrder { order } => ledger.order(*order).map(|order| {
             order.is_some_and(|order| matches!(order.state, OrderState::Cancelled { place: at, .. } if at == place))
         }),
-        Command::VoidOrder { order } => Ok(ledger.peek_order(*order).is_some_and(|order| {
+        Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Ok(ledger.peek_order(*order).is_some_and(|order| {
             let OrderState::Voided { issue, place: at, .. } = &order.state else { return false };
-            let told = ledger.peek_refund(&issue.paid_by).map(|refund| Outcome::OrderVoided { refund: refund.amount });
-            *at == place && told.as_ref() == Some(outcome)
+            let refund = ledger.peek_refund(&issue.paid_by).map(stampede::domain::Refund::total).unwrap_or_default();
+            *at == place && *outcome == Outcome::OrderVoided { refund }
         })),
         Command::StampDocument { order, document } => ledger.stamping(*order, *document).map(|stamping| {
             stamping.is_some_and(|stamping| {
@@ -469,6 +511,7 @@ mod tests {
             placed_at: LedgerTime(0),
             expires_at: LedgerTime(1),
             state: OrderState::AwaitingPayment,
+            revoked: None,
         };
         MemoryLedger::from_iter([Change::Order(order)])
     }

@@ -120,7 +120,7 @@ fn the_planted_bug_is_found_by_name() {
 }
 
 /// Events that must occur at least once over all seeds, or the test fails.
-const COVERED: [&str; 24] = [
+const COVERED: [&str; 28] = [
     "crashes",
     "clock jumps",
     "crashes while starting",
@@ -145,6 +145,10 @@ const COVERED: [&str; 24] = [
     "stamps refused for an exhausted order",
     "voids refused after the window",
     "conflicting settlements refused",
+    "refunds paid by a reversal",
+    "stamps voided by a reversal",
+    "losses",
+    "entries corrected",
 ];
 /// Minimum average of acknowledged ids per seed, about half the usual. Fewer means that the clients
 /// stalled.

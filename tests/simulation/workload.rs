@@ -7,6 +7,8 @@
 //! Every call goes through the oracle. If its node dies during a call, the outcome is unknown,
 //! whatever the node returned.
 
+mod undoing;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,8 +18,8 @@ use rand::RngExt;
 use stampede::consensus::{Consistency, RetryReason, SubmitError};
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerView, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
-    PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome, PaymentId, PaymentName,
+    PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 
 use crate::cluster::Cluster;
@@ -64,9 +66,13 @@ enum Intent {
     PayAndStamp,
     /// Void and stamp at once: one of them comes first.
     PayAndRace,
+    /// Money goes back at the gateway while the order is stamped or voided.
+    PayAndReverse,
+    /// A clerk mistypes the payment, and corrects that.
+    PayAfterCorrection,
 }
 
-const INTENTS: [(Intent, u32); 10] = [
+const INTENTS: [(Intent, u32); 12] = [
     (Intent::Pay, 40),
     (Intent::PayTooLittleFirst, 8),
     (Intent::PayTwice, 8),
@@ -77,6 +83,8 @@ const INTENTS: [(Intent, u32); 10] = [
     (Intent::PayAndVoid, 8),
     (Intent::PayAndStamp, 10),
     (Intent::PayAndRace, 6),
+    (Intent::PayAndReverse, 14),
+    (Intent::PayAfterCorrection, 6),
 ];
 
 impl Workload {
@@ -166,6 +174,9 @@ impl Workload {
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
+            Intent::PayAndReverse | Intent::PayAfterCorrection if self.cluster.swarm.supported_level < FeatureLevel::ONE => {}
+            Intent::PayAndReverse => self.pay_and_reverse(order, due_idr).await,
+            Intent::PayAfterCorrection => self.pay_after_correction(order, due_idr).await,
             Intent::PayAndVoid => {
                 self.notify(order, "p", due_idr).await;
                 self.void(order).await;
@@ -305,6 +316,10 @@ impl Workload {
             Outcome::DocumentStamped { .. } => "documents stamped",
             Outcome::RefundSettled => "refunds settled",
             Outcome::PolicySet => "policies set",
+            Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => "refunds paid by a reversal",
+            Outcome::PaymentReversed(it) if it.reversal.stamps_voided > 0 => "stamps voided by a reversal",
+            Outcome::PaymentReversed(it) if it.reversal.loss > Rupiah::ZERO => "losses",
+            Outcome::EntryCorrected(_) => "entries corrected",
             Outcome::Refused(Refusal::OrderStamped) => "voids refused for a stamp",
             Outcome::Refused(Refusal::OrderVoided) => "stamps refused for a void",
             Outcome::Refused(Refusal::OrderExhausted) => "stamps refused for an exhausted order",
@@ -336,7 +351,8 @@ impl Workload {
                 }
                 all(Answer::NotDone)
             }
-            Err(SubmitError::LevelTooLow(error)) => panic!("the workload has only commands of level 0: {error}"),
+            // This node has not applied the level yet.
+            Err(SubmitError::LevelTooLow(_)) => all(Answer::NotDone),
             Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => all(Answer::Unknown),
         }
     }

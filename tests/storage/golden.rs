@@ -56,6 +56,7 @@ fn order(state: OrderState) -> Order {
         placed_at: LedgerTime(1_725_000_000_000),
         expires_at: LedgerTime(1_725_000_900_000),
         state,
+        revoked: None,
     }
 }
 
@@ -91,6 +92,10 @@ fn payments() -> Vec<(&'static str, Payment)> {
         outcome,
         recorded: place(11),
         recorded_at: LedgerTime(1_725_000_000_500),
+        fee: Rupiah::ZERO,
+        aliases: Vec::new(),
+        reversals: Vec::new(),
+        lost: Rupiah::ZERO,
     };
     outcomes.into_iter().map(|(name, outcome)| (name, payment(outcome))).collect()
 }
@@ -126,6 +131,7 @@ fn totals() -> Totals {
         refunded: Rupiah::from_idr(23),
         policy_version: 24,
         ledger_time: LedgerTime(25),
+        ..Default::default()
     }
 }
 
@@ -143,6 +149,7 @@ fn refunds() -> Vec<(&'static str, Refund)> {
         due: place(11),
         due_at: LedgerTime(1_725_000_000_500),
         settled,
+        returned: Rupiah::ZERO,
     };
     vec![
         ("refund order unknown", refund(RefundReason::OrderUnknown, None)),

@@ -2,15 +2,19 @@
 
 use std::ops::ControlFlow;
 
-use stampede::domain::{Change, LedgerTime, LedgerView, MemoryLedger, Place, StampNumber};
+use stampede::domain::{
+    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, PaymentDetails, Place, ReversalKind,
+    ReversedAmount, Rupiah, SettlementReference, StampNumber,
+};
 use stampede::limits;
 use stampede::storage::{
-    CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger, StorageError, codec,
+    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger,
+    StorageError, codec,
 };
 
 use crate::support::{
     Dice, Twin, assert_refunds_due_counted, assert_sound, document, entries, entry, files_with, flip, open_ledger, order_id,
-    payment_name, place_order, position, series_code, write,
+    payment_name, place_order, position, quantity_of, series_code, settle_refund, write,
 };
 
 fn contents(ledger: &RocksLedger) -> MemoryLedger {
@@ -71,6 +75,65 @@ fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, twin: &Twin
             assert_eq!(disk.expiring(until, limit).unwrap(), expiring);
         }
     }
+}
+
+/// Commands that remove and replace records, with their indexes, also within one entry.
+fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Command {
+    let (number, amount) = (dice.below(6), Rupiah::from_idr(1 + dice.below(2) * 9_999));
+    let payment = payment_name(number);
+    let refund = ledger.peek_refund(&payment);
+    match dice.below(8) {
+        0 => place_order(number),
+        1..4 => {
+            let details =
+                PaymentDetails { other_ids: vec![payment_name(6 + dice.below(3)).payment_id], ..PaymentDetails::default() };
+            let order = dice.below(6);
+            Command::record_payment(payment, order_id(order), Rupiah::from_idr(u64::from(quantity_of(order)) * 10_000), details)
+        }
+        4 if number < 2 => {
+            let reference = SettlementReference::new(&earlier.to_string()).unwrap();
+            Command::ReversePayment { payment, reference, kind: ReversalKind::Refund, amount: ReversedAmount::Part(amount) }
+        }
+        4 | 5 => settle_refund(number, refund.map_or(1, |refund| refund.amount.as_idr())),
+        _ => {
+            let settled = refund.and_then(|refund| refund.settled.as_ref()).map(|settlement| settlement.place);
+            let entry = settled.or(ledger.peek_payment(&payment).map(|payment| payment.recorded)).unwrap_or(earlier);
+            Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+        }
+    }
+}
+
+#[tokio::test]
+async fn corrections_leave_records_indexes_and_digest_in_step() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut ledger, mut twin, mut dice) = (open_ledger(dir.path()).unwrap(), Twin::default(), Dice::new(1));
+    let mut group = entries(0, 3);
+    let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
+    group.push(CommittedEntry { position: position(3), body: EntryBody::Commands(raise) });
+    let mut expected = twin.apply(&group);
+    for log_index in 4..300 {
+        let earlier = |offset: u32| Place { log_index, offset: offset.saturating_sub(1) };
+        let next =
+            entry(log_index, 1, (0..8).map(|offset| undoing_command(&mut dice, &twin.ledger, earlier(offset))).collect());
+        expected.extend(twin.apply(std::slice::from_ref(&next)));
+        group.push(next);
+        if log_index % 3 > 0 {
+            continue;
+        }
+        assert_eq!(ledger.apply(std::mem::take(&mut group)).await.unwrap(), std::mem::take(&mut expected));
+        assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()));
+        assert_eq!(ledger.view().refunds_due(None, 99).ok(), twin.ledger.refunds_due(None, 99).ok());
+        for alias in (6..9).map(payment_name) {
+            assert_eq!(ledger.view().alias(&alias).ok(), twin.ledger.alias(&alias).ok());
+        }
+        assert_sound(&ledger);
+        if log_index == 150 {
+            drop(ledger);
+            ledger = open_ledger(dir.path()).unwrap();
+        }
+    }
+    let Ok(totals) = twin.ledger.totals();
+    assert!(totals.corrections > 100 && totals.reversals > 5, "{totals:?}");
 }
 
 #[tokio::test]

@@ -33,7 +33,13 @@ fn place_order() -> proto::PlaceOrder {
 }
 
 fn record_payment() -> proto::RecordPayment {
-    proto::RecordPayment { gateway: "midtrans".into(), payment_id: "p1".into(), order_id: order_id(), amount_idr: 20_000 }
+    proto::RecordPayment {
+        gateway: "midtrans".into(),
+        payment_id: "p1".into(),
+        order_id: order_id(),
+        amount_idr: 20_000,
+        ..Default::default()
+    }
 }
 
 fn series() -> proto::SeriesRecord {
@@ -65,6 +71,7 @@ fn order() -> proto::OrderRecord {
         placed_at_ms: 0,
         expires_at_ms: 1_000,
         state: Some(State::Awaiting(proto::Awaiting {})),
+        ..Default::default()
     }
 }
 
@@ -93,6 +100,7 @@ fn refund() -> proto::RefundRecord {
         due: place(),
         due_at_ms: 0,
         settled: None,
+        ..Default::default()
     }
 }
 

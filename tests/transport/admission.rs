@@ -31,7 +31,7 @@ fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
 fn payment(number: u32) -> v1::RecordPaymentRequest {
     let payment_id = format!("p-{number}");
     let order_id = order("AAA", number).order_id;
-    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id, order_id, amount_idr: 10_000 }
+    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id, order_id, amount_idr: 10_000, ..Default::default() }
 }
 
 fn command(command: Command) -> v1::Command {

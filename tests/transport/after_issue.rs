@@ -24,7 +24,7 @@ async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
 
 async fn pay(node: &mut TestNode, payment: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentResponse {
     let (gateway, payment_id) = ("midtrans".into(), payment.into());
-    let notice = v1::RecordPaymentRequest { gateway, payment_id, order_id: id(order), amount_idr };
+    let notice = v1::RecordPaymentRequest { gateway, payment_id, order_id: id(order), amount_idr, ..Default::default() };
     node.client.record_payment(notice).await.unwrap().into_inner()
 }
 

@@ -17,7 +17,13 @@ fn order() -> v1::PlaceOrderRequest {
 }
 
 fn payment() -> v1::RecordPaymentRequest {
-    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id: "p-1".into(), order_id: ID.into(), amount_idr: 10_000 }
+    v1::RecordPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id: "p-1".into(),
+        order_id: ID.into(),
+        amount_idr: 10_000,
+        ..Default::default()
+    }
 }
 
 fn command(order: v1::PlaceOrderRequest) -> v1::Command {

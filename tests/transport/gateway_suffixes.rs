@@ -82,8 +82,13 @@ async fn payment_recorded_by_hand_is_the_one_that_is_notified_later() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     let (gateway, payment_id) = ("midtrans".to_owned(), format!("{ORDER}_abc"));
-    let by_hand =
-        RecordPaymentRequest { gateway, payment_id: payment_id.clone(), order_id: ORDER.to_owned(), amount_idr: 20_000 };
+    let by_hand = RecordPaymentRequest {
+        gateway,
+        payment_id: payment_id.clone(),
+        order_id: ORDER.to_owned(),
+        amount_idr: 20_000,
+        ..Default::default()
+    };
     node.client.record_payment(by_hand).await.unwrap();
     assert_eq!(midtrans(&node, paid(&payment_id, "20000.00")).await, replayed());
     assert_eq!(refunds_due(&mut node).await, 0);

@@ -251,7 +251,8 @@ async fn reversal_is_reported_in_any_arrival_order() {
         // The reversal arrives first and is recognised by its code. The late capture is still
         // recorded.
         (&[("cancel", "200"), ("capture", "200")], &["reversed", "recorded"]),
-        (&[("refund", "200"), ("settlement", "200")], &["reversed", "recorded"]),
+        // A refund proves its payment, so both are recorded at once.
+        (&[("refund", "200"), ("settlement", "200")], &["reversed", "replayed"]),
         // Nothing was taken.
         (&[("pending", "201"), ("expire", "407"), ("expire", "407")], &["ignored", "ignored", "ignored"]),
         (&[("cancel", "202"), ("settlement", "200")], &["ignored", "recorded"]),
@@ -425,7 +426,7 @@ async fn authentic_notification_without_effect_reports_why() {
     let node = start_with_series().await;
     let told_of = |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
     for (body, status, outcome) in [
-        (told_of("refund"), 200, "reversed"),
+        (told_of("cancel"), 200, "reversed"),
         (told_of("a_word_of_next_year"), 422, "unknown"),
         (told_of("expire"), 200, "ignored"),
         (paid(ORDER, "20000.50"), 400, "unusable"),

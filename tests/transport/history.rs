@@ -28,7 +28,13 @@ fn order(number: u32) -> PlaceOrderRequest {
 }
 
 fn payment(name: &str, order: u32) -> RecordPaymentRequest {
-    RecordPaymentRequest { gateway: "midtrans".into(), payment_id: name.into(), order_id: id(order), amount_idr: 20_000 }
+    RecordPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id: name.into(),
+        order_id: id(order),
+        amount_idr: 20_000,
+        ..Default::default()
+    }
 }
 
 async fn watch(node: &mut TestNode, from_index: u64) -> Result<Streaming<WatchLedgerResponse>, Status> {

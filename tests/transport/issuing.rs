@@ -14,7 +14,13 @@ fn order(number: u32) -> v1::PlaceOrderRequest {
 
 fn payment(number: u32) -> v1::RecordPaymentRequest {
     let payment_id = format!("p-{number}");
-    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id, order_id: order(number).order_id, amount_idr: 20_000 }
+    v1::RecordPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id,
+        order_id: order(number).order_id,
+        amount_idr: 20_000,
+        ..Default::default()
+    }
 }
 
 #[tokio::test]

@@ -31,6 +31,7 @@ async fn pay(node: &mut TestNode, number: u32, gateway: &str, amount_idr: i64) {
         payment_id: format!("p{number}"),
         order_id: order_id(number),
         amount_idr,
+        ..Default::default()
     };
     node.client.record_payment(payment).await.unwrap();
 }

@@ -185,7 +185,13 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
 const ID: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
 fn payment() -> v1::RecordPaymentRequest {
-    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id: "p-1".into(), order_id: ID.into(), amount_idr: 10_000 }
+    v1::RecordPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id: "p-1".into(),
+        order_id: ID.into(),
+        amount_idr: 10_000,
+        ..Default::default()
+    }
 }
 
 fn batch(batch_id: u64, commands: usize) -> v1::SubmitBatchRequest {

@@ -51,6 +51,21 @@ tests:
               description: '50% of the payments in 5 minutes became refunds due.'
               runbook_url: 'runbooks/StampedePaymentsNotIssuing.md'
               summary: 'Many payments in c issue no stamps'
+  - name: 'A new loss fires for an hour; an old one does not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_lost_idr{cluster="c",job="stampede",instance="1"}', values: '5000x70 15000x90'}
+    alert_rule_test:
+      - {eval_time: 69m, alertname: StampedeMoneyLost, exp_alerts: []}
+      - eval_time: 75m
+        alertname: StampedeMoneyLost
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Rp10000 were lost in the last hour: stamps are valid although their money is gone, or money was returned twice.'
+              runbook_url: 'runbooks/StampedeMoneyLost.md'
+              summary: 'Cluster c has lost money to a reversal or a correction'
+      - {eval_time: 140m, alertname: StampedeMoneyLost, exp_alerts: []}
   - name: 'A refund due for 25 hours fires; one due for 23 hours does not'
     interval: 1m
     input_series:

@@ -327,6 +327,7 @@ tests:
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeMoneyLost, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
@@ -634,6 +635,7 @@ tests:
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeMoneyLost, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}
@@ -955,6 +957,7 @@ tests:
       - {eval_time: 8h, alertname: StampedePaidNotIssued, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeInvariantViolated, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedePaymentsNotIssuing, exp_alerts: []}
+      - {eval_time: 8h, alertname: StampedeMoneyLost, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeRefundsOverdue, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockLow, exp_alerts: []}
       - {eval_time: 8h, alertname: StampedeStockExhaustionSoon, exp_alerts: []}

@@ -24,10 +24,10 @@ mod void_order;
 
 use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
-use super::ledger::LedgerView;
+use super::ledger::{LedgerView, payment_ids};
 use super::level::FeatureLevel;
 use super::names::{LedgerTime, PaymentName, Place, SeriesCode};
-use super::payment::{Payment, PaymentDetails, ids};
+use super::payment::{Payment, PaymentDetails};
 use super::policy::PolicyTerms;
 use super::refund::RefundReason;
 use super::series::Series;
@@ -121,7 +121,7 @@ fn first_unequal<const N: usize>(fields: [(&'static str, bool); N]) -> Option<&'
 
 /// Returns the payment that `name` means by the rules of this step.
 fn find_payment<V: LedgerView>(view: &V, step: Step, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
-    if step.level >= FeatureLevel::ONE { ids::find(view, name) } else { view.payment(name) }
+    if step.level >= FeatureLevel::ONE { payment_ids::find(view, name) } else { view.payment(name) }
 }
 
 /// The series of an order.

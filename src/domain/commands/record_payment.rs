@@ -6,10 +6,10 @@
 
 use super::{Step, find_payment, first_unequal, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
-use crate::domain::ledger::LedgerView;
+use crate::domain::ledger::{LedgerView, payment_ids};
 use crate::domain::names::{OrderId, PaymentId, PaymentName, Rupiah};
 use crate::domain::order::{Issue, Order, OrderState};
-use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome, ids};
+use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome};
 use crate::domain::refund::{Refund, RefundReason};
 use crate::domain::series::Series;
 
@@ -85,13 +85,15 @@ fn find_recorded<V: LedgerView>(
         return Ok(Some(recorded));
     }
     if let Some(id) = &details.exclusive_id
-        && let Some(recorded) = ids::find(view, &name.with_id(id.clone()))?
+        && let Some(recorded) = payment_ids::find(view, &name.with_id(id.clone()))?
     {
         return Ok(Some(recorded));
     }
     // Two payments may share such an id, so it counts only as the name of a payment of this order.
     for id in &details.other_ids {
-        if let Some(recorded) = ids::recorded_as(view, &name.with_id(id.clone()))?.filter(|recorded| recorded.order == order) {
+        if let Some(recorded) =
+            payment_ids::recorded_as(view, &name.with_id(id.clone()))?.filter(|recorded| recorded.order == order)
+        {
             return Ok(Some(recorded));
         }
     }
@@ -102,7 +104,7 @@ fn find_recorded<V: LedgerView>(
 fn unused_ids<V: LedgerView>(view: &V, name: &PaymentName, details: &PaymentDetails) -> Result<Vec<PaymentId>, V::Error> {
     let mut unused = Vec::new();
     for id in details.exclusive_id.iter().chain(&details.other_ids) {
-        if *id != name.payment_id && !unused.contains(id) && ids::find(view, &name.with_id(id.clone()))?.is_none() {
+        if *id != name.payment_id && !unused.contains(id) && payment_ids::find(view, &name.with_id(id.clone()))?.is_none() {
             unused.push(id.clone());
         }
     }

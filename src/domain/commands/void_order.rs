@@ -68,8 +68,8 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: R
     Ok(Decision::done(step.place, Outcome::OrderVoided { refund: amount }, changes))
 }
 
-/// Returns the payment that issued `order`. If its record is missing, the order's own facts stand in
-/// for it: the invariants report that, whereas a panic here would stop every node.
+/// Returns the payment that issued `order`. If its record is missing, the order's own facts stand
+/// in for it: the invariants report that, whereas a panic here would stop every node.
 fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<Payment, V::Error> {
     Ok(view.payment(&issue.paid_by)?.unwrap_or_else(|| Payment {
         name: issue.paid_by.clone(),

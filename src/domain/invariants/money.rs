@@ -50,7 +50,8 @@ impl MoneySums {
             let void = idr(order.amount).saturating_sub(valid);
             sums.issued_value += valid;
             sums.voided_value += void;
-            // The seller keeps the fee and the price of void stamps, as far as they did not go back.
+            // The seller keeps the fee and the price of void stamps, as far as they did not go
+            // back.
             let Some(payment) = issuing_payment(ledger, order) else { continue };
             let refund = ledger.peek_refund(&payment.name).map_or(0, |refund| idr(refund.total()));
             let kept = (idr(payment.fee) + void).saturating_sub(refund + idr(payment.withdrawn()));

@@ -7,6 +7,7 @@
 
 mod memory;
 mod overlay;
+pub mod payment_ids;
 
 pub use memory::MemoryLedger;
 pub use overlay::{Edit, Overlay};

@@ -1,4 +1,4 @@
-//! Where the money of one payment is, apart from its stamps and its refund.
+//! The money of one payment, apart from its stamps and its refund.
 
 use super::Payment;
 use crate::domain::names::Rupiah;

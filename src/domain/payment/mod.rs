@@ -1,8 +1,7 @@
-//! Payments: their outcomes, their ids, and the reversals and corrections that undo them.
+//! Payments: their outcomes, and the reversals and corrections that undo them.
 
 mod balance;
 mod correction;
-pub mod ids;
 mod reversal;
 
 pub use balance::Balance;

@@ -158,8 +158,9 @@ sections! {
     /// Consensus. Use the same values on all nodes.
     raft: Raft {
         /// Distance between the nodes: `local` for one machine or rack (round trips up to 15 ms),
-        /// `zone` for several machines or zones (50 ms), `region` for distant data centres (200 ms).
-        /// It sets the next three keys, unless they are set themselves; their defaults are `local`.
+        /// `zone` for several machines or zones (50 ms), `region` for distant data centres (200
+        /// ms). It sets the next three keys, unless they are set themselves; their defaults are
+        /// `local`.
         /// If wrong: if too short, leaders keep changing or none is elected, and `stampede status`
         /// names the profile that fits. If too long, writes pause for longer when a leader dies.
         profile: Profile = Kind::Choice { default: "local", among: PROFILES };

@@ -10,7 +10,7 @@ use super::midtrans::{ChargeStatus, Confirmed};
 use super::response::WebhookResponse;
 use super::{Notification, Outcome, ReportedStatus};
 use crate::consensus::Consistency;
-use crate::domain::payment::ids;
+use crate::domain::ledger::payment_ids;
 use crate::domain::{Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah};
 use crate::limits::MIDTRANS_STATUS_TIMEOUT;
 use crate::transport::errors::Failure;
@@ -71,7 +71,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let current = status.query(charge, &secrets.midtrans, begun + MIDTRANS_STATUS_TIMEOUT).await;
         *deadline += begun.elapsed();
         Some(match current {
-            // Without aliases, nothing would keep that transaction from confirming a second payment.
+            // Without aliases, nothing would keep that transaction from confirming a second
+            // payment.
             Ok(ChargeStatus::Paid(Confirmed { sole_link: Some(_), .. })) if !self.has_level_one() => Ok(ChargeStatus::NotFound),
             current => current,
         })
@@ -128,7 +129,7 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// Returns the payment that the first known one of `names` means.
     pub(super) async fn find_payment(&self, names: &[PaymentName], deadline: Instant) -> Result<Option<Payment>, Failure> {
         let names = names.to_vec();
-        let look_up = move |view: &N::View| names.iter().find_map(|name| ids::find(view, name).transpose()).transpose();
+        let look_up = move |view: &N::View| names.iter().find_map(|name| payment_ids::find(view, name).transpose()).transpose();
         Ok(self.handler.read(Consistency::Linearizable, left(deadline), look_up).await?.1)
     }
 }

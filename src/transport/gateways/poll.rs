@@ -1,5 +1,5 @@
-//! Status requests to Midtrans about unpaid orders that are about to expire, so that a payment whose
-//! notification was lost still issues its stamps.
+//! Status requests to Midtrans about unpaid orders that are about to expire, so that a payment
+//! whose notification was lost still issues its stamps.
 //!
 //! Only the leader asks, once for each order, soonest expiry first. Orders that the rate does not
 //! reach expire as usual, and reconciliation finds their payments.

@@ -53,3 +53,47 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
         |gateway| ["payments", "received_idr", "kept_idr", "refund_due_idr", "refunded_idr"].map(|name| sum(gateway, name));
     assert_eq!([sums("bank"), sums("wallet")], [[3, 29_000, 10_000, 0, 19_000], [1, 7_000, 0, 7_000, 0]]);
 }
+
+#[test]
+fn clerk_corrects_reverses_and_voids_for_the_seller() {
+    let cluster = Cluster::running();
+    let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
+    let exit_code = |line: &str| cluster.stampede(&line.split(' ').collect::<Vec<_>>()).status.code().unwrap();
+    let [first, second] =
+        [(); 2].map(|()| run("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned());
+    let pay = |order: &str, rest: &str| format!("order pay {order} --gateway bank {rest}");
+    run(&pay(&first, "--payment-id p-1 --amount-idr 2000"));
+    run("refund settle bank/p-1 --amount-idr 2000 --reference t-1");
+    let (wrong, true_payment) = (run("payment get bank/p-1"), pay(&first, "--payment-id p-1 --amount-idr 20141 --fee-idr 141"));
+    let correct = |key: &str| format!("payment correct bank/p-1 --reason =typo --entry {} --yes", wrong[key].as_str().unwrap());
+    assert_eq!([&true_payment, &correct("entry"), "payment correct bank/p-1 --reason typo"].map(exit_code), [1, 1, 5]);
+    assert_eq!(
+        [run(&correct("settlement_entry"))["undone"].clone(), run(&correct("entry"))["undone"].clone()],
+        ["settlement", "payment"]
+    );
+    assert_eq!(run(&true_payment)["outcome"], "applied");
+    assert_eq!(run(&correct("entry"))["replayed"], true, "the true payment stays");
+
+    let reverse = "payment reverse bank/p-1 --kind chargeback --reference c-1 --amount-idr 15000";
+    assert_eq!(exit_code(reverse), 5);
+    let reversed = run(&format!("{reverse} --yes"));
+    assert_eq!(
+        [&reversed["stamps_voided"], &reversed["loss_idr"], &run(&format!("order get {first}"))["revoked"]],
+        [1, 4_859, 1]
+    );
+    assert_eq!(column(&run("payment list --state reversed"), "lost_idr"), [4_859]);
+    assert_eq!(run(&format!("order void {first} --dry-run"))["refund_idr"], 0);
+
+    run(&pay(&second, "--payment-id p-2 --amount-idr 20141 --fee-idr 141"));
+    for flag in ["--dry-run", "--yes"] {
+        assert_eq!(run(&format!("order void {second} --seller-fault {flag}"))["refund_idr"], 20_141);
+    }
+    assert_eq!(column(&run("refund list"), "reason"), ["seller_fault"]);
+    let report = run("report");
+    let sum = |name| column(&report, name).iter().map(|idr| idr.as_i64().unwrap()).sum::<i64>();
+    assert_eq!(
+        ["received_idr", "kept_idr", "refund_due_idr", "reversed_idr", "fees_idr", "lost_idr"].map(sum),
+        [40_282, 5_141, 20_141, 15_000, 282, 4_859]
+    );
+    assert_eq!(run("check invariants")["violations"], json!([]));
+}

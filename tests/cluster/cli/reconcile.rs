@@ -1,11 +1,13 @@
 //! `reconcile`: statements with invented rows, against a running cluster.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::{TcpListener, TcpStream};
 use std::process::Output;
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha512};
 
-use crate::harness::{Cluster, XENDIT_TOKEN};
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
 
 const KEY: &str = "server-key-of-the-test";
 
@@ -96,7 +98,7 @@ fn lost_notifications_are_found_and_recorded_once() {
 }
 
 #[test]
-fn xendit_reports_match_by_order_and_only_invoices_are_recorded() {
+fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
     let (cluster, [wallet, invoice, account]) = start();
     let data = json!({"id": "ewc_5b0c1d52", "reference_id": wallet, "status": "SUCCEEDED", "capture_amount": 20_000});
     assert_eq!(notify(&cluster, "xendit", &json!({"event": "ewallet.capture", "data": data})), "recorded");
@@ -145,4 +147,67 @@ fn refused_payment_does_not_hold_up_the_others() {
         applied.status.code() == Some(12) && said.contains("PAYMENT_ID_REUSED") && said.contains("2 issued stamps"),
         "{said}"
     );
+}
+
+#[test]
+fn xendit_row_is_recorded_so_that_its_notification_is_a_repeat() {
+    const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c00";
+    const ACCOUNT_PAYMENT: &str = "57fb4e076fa3fa296b7f5a97";
+    let (cluster, [wallet, account, old_wallet]) = start();
+    let rows = [
+        (&format!("{UUID}1")[..], "ID_OVO", &wallet, 20_000),
+        (ACCOUNT_PAYMENT, "BNI", &account, 24_000),
+        (&format!("{UUID}2"), "ID_DANA", &old_wallet, 20_000),
+    ]
+    .map(|(id, channel, order, idr)| format!("{id},{channel},PAYMENT,TRANSACTION,{order},{idr},CREDIT,2024-09-02T03:15:09Z\n"));
+    let history = "Product ID,Payment Channel,Transaction Type,Line Type,Reference,Amount,Debit or Credit,Created Date ISO\n"
+        .to_owned()
+        + &rows.concat();
+    assert_eq!(
+        counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes --fee-max-idr 4000")),
+        (0, vec![0, 3, 0, 0, 0])
+    );
+    let data = json!({"id": format!("ewc_{UUID}1"), "reference_id": wallet, "status": "SUCCEEDED", "capture_amount": 20_000});
+    for notified in [
+        json!({"event": "ewallet.capture", "data": data}),
+        json!({"id": ACCOUNT_PAYMENT, "payment_id": "1476", "callback_virtual_account_id": "v", "external_id": account, "amount": 24_000}),
+        json!({"external_id": old_wallet, "amount": 20_000, "payment_status": "PAID", "ewallet_type": "DANA"}),
+    ] {
+        assert_eq!(notify(&cluster, "xendit", &notified), "replayed", "{notified}");
+    }
+    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![3, 0, 0, 0, 0]));
+    assert_eq!(cluster.json(None, &["refund", "list"]), json!([]));
+}
+
+#[test]
+fn order_about_to_expire_is_paid_by_its_status() {
+    let mut cluster = Cluster::new(1);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
+    let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
+    let address = format!("gateways.midtrans_status_address={}", listener.local_addr().unwrap());
+    cluster.start_with(1, &[&keys, &address, "gateways.midtrans_polls_per_second=5"]);
+    cluster.until_started(1);
+    cluster.form();
+    cluster.json(None, &["series", "open", "FST", "--capacity", "9", "--payment-window", "12s"]);
+    let orders = ["FST", "FST", "CPN"]
+        .map(|series| cluster.json(None, &["order", "place", "--series", series])["order_id"].as_str().unwrap().to_owned());
+    let paid = orders[0].clone();
+    let midtrans = std::thread::spawn(move || {
+        let answer = |stream: std::io::Result<TcpStream>| {
+            let mut stream = stream.unwrap();
+            let head: Vec<_> =
+                BufReader::new(&stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+            let settled =
+                json!({"order_id": paid, "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement"});
+            let body = if head[0].contains(&paid) { settled } else { json!({"status_code": "404"}) }.to_string();
+            write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
+        };
+        listener.incoming().take(2).for_each(answer);
+    });
+    let states = || orders.each_ref().map(|order| cluster.json(None, &["order", "get", order])["state"].clone());
+    until("one order is paid and one has expired", || states() == ["issued", "expired", "awaiting_payment"]);
+    midtrans.join().unwrap();
+    let polls = |result| cluster.metric(1, &format!("stampede_midtrans_polls_total{{result=\"{result}\"}}"));
+    until("both answers are counted", || ["paid", "unpaid", "failed"].map(polls) == [Some(1), Some(1), Some(0)]);
 }

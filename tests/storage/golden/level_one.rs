@@ -1,17 +1,21 @@
-//! Samples of what only feature level 1 stores: the level, restores, key rotations, callers and
-//! keys.
+//! Samples of what only feature level 1 stores: the level, restores, key rotations, callers,
+//! keys, fees, reversals and corrections.
 
 use stampede::domain::caller::{Caller, Credential, Role, ShortText};
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
-use stampede::domain::{Command, FeatureLevel, LedgerTime, Outcome, Refusal, Reply, Series, StampNumber, Totals};
+use stampede::domain::{
+    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails, Place,
+    Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
+};
 use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede::storage::cluster::ClusterOutcome;
+use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
-use crate::support::{order_id, series_code};
+use crate::support::{open_series, order_id, payment_name, place_order, record_payment, series_code, settle_refund};
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = vec![
@@ -25,7 +29,74 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     ];
     all.extend(access_records().iter().map(|record| ("audit with a caller", codec::encode_audit_record(record))));
     all.push(("meta with keys", codec::encode_meta(&meta_with_keys())));
+    let (ledger, record) = undone();
+    all.push(("audit of reversals and corrections", codec::encode_audit_record(&record)));
+    all.extend(ledger.into_changes().iter().map(|change| ("record after them", EncodedRecord::of(change).value)));
     all
+}
+
+/// A ledger with every field of fees, reversals and corrections, and the commands that made it.
+fn undone() -> (MemoryLedger, AuditRecord) {
+    let (idr, at) = (Rupiah::from_idr, |offset| Place { log_index: 12, offset });
+    let details = PaymentDetails {
+        fee: idr(141),
+        other_ids: vec![payment_name(8).payment_id],
+        exclusive_id: Some(payment_name(9).payment_id),
+    };
+    let reverse = |payment, reference, kind, amount| Command::ReversePayment {
+        payment: payment_name(payment),
+        reference: SettlementReference::new(reference).unwrap(),
+        kind,
+        amount,
+    };
+    let correct = |offset| Command::CorrectEntry {
+        payment: payment_name(2),
+        entry: at(offset),
+        reason: CorrectionReason::new("salah ketik").unwrap(),
+    };
+    let commands = vec![
+        open_series(0),
+        place_order(2),
+        place_order(4),
+        Command::record_payment(payment_name(1), order_id(2), idr(30_141), details),
+        record_payment(2, 2, 5),
+        settle_refund(2, 5),
+        correct(5),
+        correct(4),
+        reverse(8, "c1", ReversalKind::Chargeback, ReversedAmount::Part(idr(15_000))),
+        record_payment(3, 4, 50_000),
+        Command::VoidForSellerFault { order: order_id(4) },
+        reverse(3, "r1", ReversalKind::Refund, ReversedAmount::Total(idr(7))),
+        reverse(3, "r2", ReversalKind::Refund, ReversedAmount::Whole),
+    ];
+    let (mut ledger, now) = (MemoryLedger::default(), LedgerTime(1_725_000_000_000));
+    let execute = |(offset, command): (u32, &Command)| {
+        let Ok(decision) = apply(&ledger, at(offset), now, command);
+        assert!(!decision.changes.is_empty(), "{decision:?}");
+        decision.changes.into_iter().for_each(|change| ledger.absorb(change));
+        AuditedCommand { command: command.clone(), reply: decision.reply, expired: Vec::new() }
+    };
+    let audited = (0..).zip(&commands).map(execute).collect();
+    (ledger, audit_record(AuditBody::Commands { batch: CommandBatch::new(now, commands), commands: audited, cluster: None }))
+}
+
+#[test]
+fn reversals_and_corrections_round_trip() {
+    let (ledger, record) = undone();
+    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record);
+    assert_eq!(ledger.totals().map(|totals| (totals.reversals, totals.corrections)), Ok((3, 2)));
+    for change in ledger.into_changes() {
+        let bytes = EncodedRecord::of(&change).value;
+        let decoded = match &change {
+            Change::Order(_) => codec::decode_order(&bytes).map(Change::Order),
+            Change::Payment(_) => codec::decode_payment(&bytes).map(Change::Payment),
+            Change::Refund(_) => codec::decode_refund(&bytes).map(Change::Refund),
+            Change::Totals(_) => codec::decode_totals(&bytes).map(Change::Totals),
+            Change::Correction(_) => codec::decode_correction(&bytes).map(Box::new).map(Change::Correction),
+            _ => continue,
+        };
+        assert_eq!(decoded.unwrap(), change);
+    }
 }
 
 const GAP: SerialGap = SerialGap { first: 1_043, end: 1_500 };

@@ -43,6 +43,16 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
             "see `stampede serial-key status`; every node needs the same keys in serials.key_file and serials.more_key_files",
         ),
         ("SERIAL_KEY_REUSED", _) => (Code::RefusedForSafety, "generate a new key: see docs/serial-key.md"),
+        ("POSITION_AHEAD" | "POSITION_GONE", _) => {
+            (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
+        }
+        _ => about_money(reason, status),
+    }
+}
+
+/// Advice on payments, refunds and orders, and on any other reason.
+fn about_money(reason: &str, status: GrpcCode) -> (Code, &'static str) {
+    match (reason, status) {
         ("PAYMENT_ID_REUSED", _) => (
             Code::Failed,
             "see `stampede payment get`: another payment needs another --payment-id, and `stampede payment correct` undoes a wrong one",
@@ -76,9 +86,6 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("ORDER_EXHAUSTED", _) => (Code::Failed, "order more stamps with `stampede order place`"),
         ("POLICY_VERSION_REUSED" | "POLICY_VERSION_SKIPPED", _) => {
             (Code::Failed, "another operator may have changed the policy; check `stampede settings get`")
-        }
-        ("POSITION_AHEAD" | "POSITION_GONE", _) => {
-            (Code::VerificationFailed, "the position is from another cluster, or from before a restore: check --admin")
         }
         (_, GrpcCode::NotFound) => (Code::NotFound, "check the id"),
         (_, GrpcCode::InvalidArgument) => (Code::Usage, "correct that value; --help shows what is accepted"),

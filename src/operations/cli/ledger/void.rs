@@ -24,7 +24,7 @@ use crate::transport::errors;
 pub(crate) struct VoidArgs {
     /// Order id, as printed by `order place`
     order_id: Uuid,
-    /// Void for the seller's own fault: at any time, and the whole payment is owed back
+    /// Void for the seller's own fault: at any time, and with a refund of the whole payment
     #[arg(long)]
     seller_fault: bool,
     /// Show what would be lost, without changing anything

@@ -6,7 +6,8 @@
 //! | `ewallet.refund` | `data.id` | `data.refund_amount` |
 //! | `ewallet.void`, or a payment event with the status VOIDED | | all |
 //!
-//! A dispute may still be won, and its events have no documented form, so it is left to an operator.
+//! A dispute may still be won, and its events have no documented form, so it is left to an
+//! operator.
 
 use serde_json::Value;
 

@@ -6,9 +6,9 @@
 
 use std::iter::once;
 
-use super::Payment;
-use crate::domain::ledger::LedgerView;
+use super::LedgerView;
 use crate::domain::names::{OrderId, PaymentId, PaymentName};
+use crate::domain::payment::Payment;
 
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
 

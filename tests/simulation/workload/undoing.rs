@@ -1,0 +1,66 @@
+//! The part of the workload that needs feature level 1: fees, reversals and corrections.
+
+use std::time::Duration;
+
+use openraft::AsyncRuntime;
+use openraft_rt_sim::SimRuntime;
+use stampede::domain::{
+    Command, CorrectionReason, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+};
+
+use super::{FACE_VALUE_IDR, Workload, payment_of};
+use crate::oracle::Answer;
+
+const FEE_IDR: u64 = 141;
+
+impl Workload {
+    /// A partial refund and a chargeback of the rest race with the use or the void of the stamps.
+    pub(super) async fn pay_and_reverse(&self, order: OrderId, price_idr: u64) {
+        let payment = payment_of(order, "p");
+        let details = PaymentDetails {
+            fee: Rupiah::from_idr(FEE_IDR),
+            other_ids: vec![payment_of(order, "alias").payment_id],
+            exclusive_id: None,
+        };
+        self.call_with_retries(Command::record_payment(payment.clone(), order, Rupiah::from_idr(price_idr + FEE_IDR), details))
+            .await;
+        let workload = self.clone();
+        SimRuntime::spawn(async move {
+            if workload.one_in(2) {
+                workload.stamp(order).await;
+            } else if workload.one_in(2) {
+                workload.void(order).await;
+            } else {
+                workload.call_with_retries(Command::VoidForSellerFault { order }).await;
+            }
+        });
+        let part = ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR * 3 / 4));
+        for (reference, kind, amount) in
+            [("r1", ReversalKind::Refund, part), ("c1", ReversalKind::Chargeback, ReversedAmount::Whole)]
+        {
+            let reference = SettlementReference::new(reference).expect("plain");
+            let reverse = Command::ReversePayment { payment: payment.clone(), reference, kind, amount };
+            while !self.one_in(2) {
+                self.call_with_retries(reverse.clone()).await;
+            }
+        }
+    }
+
+    pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
+        let payment = payment_of(order, "p");
+        let mistyped = Command::RecordPayment { payment: payment.clone(), order, amount: Rupiah::from_idr(price_idr / 10) };
+        // One attempt only, because one that was still in flight would record it again.
+        let answers = self.call(self.random_member(), vec![mistyped], Duration::from_secs(1)).await;
+        let [Answer::Replied(wrong)] = answers.as_slice() else { return };
+        let correct =
+            Command::CorrectEntry { payment, entry: wrong.place, reason: CorrectionReason::new("mistyped").expect("plain") };
+        if self
+            .call_with_retries(correct.clone())
+            .await
+            .is_some_and(|reply| matches!(reply.outcome, Outcome::EntryCorrected(_)))
+        {
+            self.notify(order, "p", price_idr).await;
+            self.call_with_retries(correct).await;
+        }
+    }
+}
