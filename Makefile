@@ -63,6 +63,8 @@ SEEDS ?= 200
 DEMO_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
+FUZZ_SECONDS ?= 10
+FUZZ_TARGET ?= notifications replay_files statements payouts audit_lines serial_codes manifests
 ARGS ?= --help
 IMAGE ?= stampede
 # Has every planted bug; each is picked by its number (src/planted.rs).
@@ -71,7 +73,7 @@ PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 
 .PHONY: help drill soak drills upgrade-drill simulation check unit test demo cargo verify fix bench planted-bugs kill-matrix simulated-bugs mutants
-.PHONY: report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
+.PHONY: fuzz report-check build release image dist install-check setup libclang prometheus seaweedfs grpcurl drill-tools
 
 help: ## Show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
@@ -152,6 +154,19 @@ planted: setup
 
 mutants: $(CARGO_MUTANTS) ## Change the checks in every small way and see that tests notice; many hours for all (MUTANTS=chaos/src/checks/ledger/money.rs)
 	CARGO_TARGET_DIR=$(CARGO_TARGET_DIR)/mutants $(CARGO_MUTANTS) mutants --package stampede-chaos --file '$(MUTANTS)' --output $(CARGO_TARGET_DIR)
+
+fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=statements)
+	@[ "$(FUZZ_SECONDS)" -gt 0 ] || { echo "FUZZ_SECONDS must be a positive number." >&2; exit 1; }
+	@tests=$$(RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/.ci/fuzz-rustc $(CARGO) test $(ALL),libfuzzer-sys/link_libfuzzer --lib --no-run \
+	  --message-format json-render-diagnostics | sed -n 's/.*"executable":"\([^"]*\/stampede-[0-9a-f]*\)".*/\1/p'); \
+	for target in $(FUZZ_TARGET); do \
+	  name=$$("$$tests" --list | sed -n "s/\(.*::fuzz_$$target\): test/\1/p"); folder=$(CARGO_TARGET_DIR)/fuzz/$$target; \
+	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/development.md." >&2; exit 1; }; \
+	  mkdir -p "$$folder"; \
+	  FUZZ_DIR=$$folder FUZZ_SECONDS=$(FUZZ_SECONDS) "$$tests" --exact "$$name" --nocapture >"$$folder/log" 2>&1 || \
+	    { tail -n 30 "$$folder/log"; echo "To repeat it: FUZZ_INPUT=<that file> make unit TEST=fuzz_$$target"; exit 1; }; \
+	  echo "$$target: $$(grep '^Done' "$$folder/log")"; \
+	done
 
 report-check: ## Read, zoom and picture the drill's report in a headless Chromium, which must be there (CHROMIUM=program)
 	cargo test --locked --package stampede-chaos --test report_in_browser -- --nocapture

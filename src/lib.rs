@@ -20,6 +20,8 @@ pub mod clock;
 pub mod consensus;
 pub mod counters;
 pub mod domain;
+#[cfg(test)]
+mod fuzz;
 pub mod limits;
 pub mod operations;
 pub mod planted;

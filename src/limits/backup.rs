@@ -36,3 +36,5 @@ pub const BACKUP_RETRY_DELAY: Duration = Duration::from_secs(60);
 pub const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// Size at which an audit segment is closed. A segment is held in memory and sent in one request.
 pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
+/// Size of a manifest. It lists a hundred thousand files, which is terabytes of ledger.
+pub const BACKUP_MANIFEST_BYTES_MAX: u64 = 16 * 1024 * 1024;

@@ -153,10 +153,25 @@ pub const SERIAL_KEYS_MAX: usize = 64;
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
 pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
+/// Bytes of one saved notification: the largest body with every byte escaped, and its headers.
+pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;
 /// Rows of a payout file, which is checked as a whole before any row is settled.
 pub const PAYOUTS_MAX: usize = 1_000_000;
 /// Bytes in a row of a table, and in all rows up to its header.
 pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
+/// Size of an xlsx workbook, packed or unpacked. A full sheet of 25 columns unpacks to about 1 GiB.
+pub const WORKBOOK_BYTES_MAX: u64 = 4 << 30;
+/// Ratio of a workbook's unpacked size to its size. A zip bomb reaches 1,000.
+pub const WORKBOOK_EXPANSION_MAX: u64 = 200;
+/// Unpacked size of a workbook's shared strings, which are held in memory: a million rows with
+/// eight ids each.
+pub const WORKBOOK_STRINGS_BYTES_MAX: u64 = 512 << 20;
+/// Unpacked size of each other part that is held in memory, such as the styles.
+pub const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
+/// Files in a workbook's archive.
+pub const WORKBOOK_PARTS_MAX: usize = 10_000;
+/// Sheets of a workbook, each of which is searched for the header: more than one a day for a year.
+pub const WORKBOOK_SHEETS_MAX: usize = 400;
 /// Temporary files of a reconciliation. One is in memory at a time.
 pub const RECONCILE_PARTITIONS: usize = 128;
 /// Difference between a payment's times in a statement and in the ledger, if it has no id to go by.

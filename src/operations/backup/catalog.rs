@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::damaged;
 use super::manifest::{Backup, LedgerFile, VERSION, decode_versioned};
 use super::target::{BACKUPS, FILES, Target};
-use crate::limits::BACKUP_SMALL_REQUESTS_MAX;
+use crate::limits::{BACKUP_MANIFEST_BYTES_MAX, BACKUP_SMALL_REQUESTS_MAX};
 use crate::operations::exit::{Code, Failure};
 
 const OWNER: &str = "cluster.json";
@@ -30,7 +30,8 @@ pub(super) fn manifest_key(folder: &str, id: &str) -> String {
 
 async fn read_owner(target: &Target) -> Result<Option<Owner>, Failure> {
     let what = format!("{OWNER} in {target}");
-    let owner = target.get(OWNER).await?.map(|bytes| decode_versioned(&what, &bytes)).transpose();
+    let owner =
+        target.get_up_to(OWNER, BACKUP_MANIFEST_BYTES_MAX).await?.map(|bytes| decode_versioned(&what, &bytes)).transpose();
     owner.map_err(|failure| match failure.code {
         Code::VerificationFailed => Failure { next: "rewrite it as docs/backup.md shows".to_owned(), ..failure },
         _ => failure,
@@ -76,7 +77,7 @@ pub(super) async fn claim(target: &Target, cluster_id: &str, cluster_name: &str)
 pub(super) async fn read_manifests(target: &Target, folder: &str) -> Result<Vec<Entry>, Failure> {
     let objects = target.list(folder).await?;
     let reads = objects.iter().filter_map(|object| object.name.strip_suffix(".json")).map(|id| async move {
-        let bytes = target.get(&manifest_key(folder, id)).await?;
+        let bytes = target.get_up_to(&manifest_key(folder, id), BACKUP_MANIFEST_BYTES_MAX).await?;
         Ok::<_, Failure>(bytes.map(|bytes| (id.to_owned(), Backup::decode(id, &bytes))))
     });
     let entries: Vec<_> = stream::iter(reads).buffered(BACKUP_SMALL_REQUESTS_MAX).try_collect().await?;
@@ -134,7 +135,7 @@ pub async fn find(target: &Target, id: Option<&str>) -> Result<Backup, Failure> 
         let none = || Failure::new(Code::NotFound, format!("{target} has no backup"), "take one with `stampede backup create`");
         return backups(target, &owner).await?.pop().ok_or_else(none);
     };
-    let bytes = target.get(&manifest_key(BACKUPS, id)).await?.ok_or_else(|| {
+    let bytes = target.get_up_to(&manifest_key(BACKUPS, id), BACKUP_MANIFEST_BYTES_MAX).await?.ok_or_else(|| {
         Failure::new(Code::NotFound, format!("{target} has no backup {id}"), "see the ids with `stampede backup list`")
     })?;
     owner.accept(Backup::decode(id, &bytes)?)

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::target::FILES;
 use super::{damaged, hash_of, is_hash};
 use crate::domain::LedgerTime;
+use crate::limits::BACKUP_MANIFEST_BYTES_MAX;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::BackupHeader;
 use crate::storage::LedgerMeta;
@@ -152,6 +153,7 @@ impl Backup {
 
     pub(super) fn decode(id: &str, bytes: &[u8]) -> Result<Self, Failure> {
         let what = format!("the manifest of backup {id}");
+        check_size(&what, bytes)?;
         if id.rsplit('-').next() != Some(&hash_of(bytes)[..ID_HASH_DIGITS]) {
             return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
         }
@@ -169,9 +171,17 @@ pub(super) fn decode_versioned<T: for<'a> Deserialize<'a>>(what: &str, bytes: &[
     struct Versioned {
         version: u32,
     }
+    check_size(what, bytes)?;
     let unreadable = |error| damaged(format!("{what} is unreadable: {error}"));
     check_version(what, serde_json::from_slice::<Versioned>(bytes).map_err(unreadable)?.version)?;
     serde_json::from_slice(bytes).map_err(unreadable)
+}
+
+fn check_size(what: &str, bytes: &[u8]) -> Result<(), Failure> {
+    if bytes.len() as u64 > BACKUP_MANIFEST_BYTES_MAX {
+        return Err(damaged(format!("{what} has more than {BACKUP_MANIFEST_BYTES_MAX} bytes")));
+    }
+    Ok(())
 }
 
 pub(super) fn check_version(what: &str, version: u32) -> Result<(), Failure> {
@@ -180,4 +190,66 @@ pub(super) fn check_version(what: &str, version: u32) -> Result<(), Failure> {
     }
     let message = format!("{what} has version {version}, but this program reads only version {VERSION}");
     Err(Failure::new(Code::Failed, message, "use the version of stampede that wrote it"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::fuzz;
+    use crate::operations::backup::catalog::read_manifests;
+    use crate::operations::backup::location::Location;
+    use crate::operations::backup::target::{BACKUPS, Target};
+
+    fn sample() -> Value {
+        let member = json!({"node_id": 1, "peer_address": "a:1", "client_address": "a:2"});
+        json!({
+            "version": 1, "cluster_id": "c", "cluster_name": "main", "node_id": 1, "program_version": "0.1.0", "taken_at_ms": 5,
+            "data_format": 1, "key_check": "07", "later_key_checks": ["08"],
+            "state": {
+                "log_index": 9, "log_term": 2, "ledger_time_ms": 4, "digest": "d", "audit_head": "e", "voter_sets": [[1]],
+                "members": [member],
+            },
+            "files": [{"name": "000017.sst", "size_bytes": 8_068, "blake3": hash_of(b"")}],
+        })
+    }
+
+    /// Decodes a manifest under the id that fits it.
+    fn decode(bytes: &[u8]) -> Result<Backup, Failure> {
+        Backup::decode(&format!("20261005T031451Z-{}", &hash_of(bytes)[..ID_HASH_DIGITS]), bytes)
+    }
+
+    #[tokio::test]
+    async fn huge_manifest_is_refused_without_reading_all_of_it() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::create_dir(folder.path().join(BACKUPS)).unwrap();
+        std::fs::File::create(folder.path().join(BACKUPS).join("huge.json")).unwrap().set_len(1 << 40).unwrap();
+        let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
+        let (_, refused) = read_manifests(&target, BACKUPS).await.unwrap().remove(0);
+        assert_eq!(refused.unwrap_err().message, "the manifest of backup huge has more than 16777216 bytes");
+    }
+
+    #[test]
+    fn deeply_nested_manifest_is_refused() {
+        let nested = sample().to_string().replace("[[1]]", &("[".repeat(100_000) + &"]".repeat(100_000)));
+        assert!(decode(nested.as_bytes()).unwrap_err().message.contains("is unreadable"));
+    }
+
+    #[test]
+    fn fuzz_manifests() {
+        fuzz::run(&[sample().to_string().into_bytes()], |input| {
+            assert!(Backup::decode("20261005T031451Z-0123456789abcdef", input).is_err());
+            match decode(input) {
+                Ok(Backup { manifest, .. }) => {
+                    for file in &manifest.files {
+                        assert!(file.size_bytes <= manifest.size_bytes());
+                        assert_eq!(file.key().split(['/', '.']).count(), 2, "a key stays in its folder");
+                    }
+                    assert_eq!(decode(&manifest.encode()).unwrap().manifest, manifest);
+                }
+                Err(failure) => fuzz::assert_discreet(&failure.message, &[]),
+            }
+        });
+    }
 }

@@ -125,6 +125,19 @@ impl Target {
         self.optional("read", key, read.await)
     }
 
+    /// Like [`Self::get`], but returns only one byte more than `bytes_max` of a larger object.
+    pub(super) async fn get_up_to(&self, key: &str, bytes_max: u64) -> Result<Option<Bytes>, Failure> {
+        let read = async {
+            let object = self.store.get(&key.into()).await?;
+            if object.meta.size > bytes_max {
+                self.store.get_range(&key.into(), 0..bytes_max + 1).await
+            } else {
+                object.bytes().await
+            }
+        };
+        self.optional("read", key, read.await)
+    }
+
     pub(super) async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, Failure> {
         self.store.get_range(&key.into(), range).await.map_err(|error| self.failed("read", key, &error))
     }

@@ -1,6 +1,7 @@
 //! Parsers for text as people type it and editors save it, shared by files, flags and variables.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,7 +12,19 @@ const ZERO_WIDTH_SPACE: char = '\u{200b}';
 /// Reads a text file without its byte order mark. Besides UTF-8 it accepts UTF-16 with a mark,
 /// which is what `>` writes in Windows PowerShell.
 pub(crate) fn read_file(path: &Path) -> io::Result<String> {
-    let bytes = std::fs::read(path)?;
+    decode(std::fs::read(path)?)
+}
+
+/// Like [`read_file`], but fails with `FileTooLarge` beyond `bytes_max`, also on a pipe.
+pub(crate) fn read_file_up_to(path: &Path, bytes_max: u64) -> io::Result<String> {
+    let (file, mut bytes) = (File::open(path)?, Vec::new());
+    if file.metadata()?.len() > bytes_max || file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    decode(bytes)
+}
+
+fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks();
         let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
@@ -105,6 +118,11 @@ mod tests {
         for bytes in [&b"caf\xe9"[..], b"k\0e\0y\0", b"\xff\xfek\0e"] {
             assert!(read(bytes).unwrap_err().to_string().contains("save it as UTF-8"), "{bytes:?}");
         }
+    }
+
+    #[test]
+    fn endless_file_is_read_only_to_the_limit() {
+        assert_eq!(read_file_up_to(Path::new("/dev/zero"), 100).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
     }
 
     #[test]

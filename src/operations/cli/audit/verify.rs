@@ -1,7 +1,7 @@
 //! `audit verify`: offline check that an exported file is a complete and valid history.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Read as _};
 use std::path::Path;
 
 use serde_json::json;
@@ -12,6 +12,7 @@ use super::super::output::{self, Record};
 use super::line::{LineError, parse_record, render_line};
 use super::progress::Progress;
 use crate::domain::LedgerView;
+use crate::limits::AUDIT_LINE_BYTES_MAX;
 use crate::storage::audit::{AuditHash, AuditRecord, Chain, Replay};
 use crate::storage::codec::decode_audit_link;
 
@@ -57,7 +58,7 @@ pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {
 }
 
 pub(super) fn run(global: &Global, file: &Path, known_head: Option<AuditHash>, chain_only: bool) -> Result<(), Failure> {
-    let unreadable = |error: std::io::Error| {
+    let unreadable = |error: io::Error| {
         Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
     };
     let opened = File::open(file).map_err(unreadable)?;
@@ -85,11 +86,24 @@ fn failed(message: String) -> Failure {
     Failure::new(Code::VerificationFailed, message, "preserve the file and every node's data, and investigate who changed what")
 }
 
+/// Like [`BufRead::lines`], but stops reading a line at the limit.
+fn bounded_lines(mut file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
+    std::iter::from_fn(move || {
+        let mut limited = file.by_ref().take(AUDIT_LINE_BYTES_MAX + 1);
+        let line = limited.by_ref().lines().next()?;
+        Some(if limited.limit() > 0 {
+            line
+        } else {
+            Err(io::Error::other(format!("it has more than {AUDIT_LINE_BYTES_MAX} bytes")))
+        })
+    })
+}
+
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
 fn verify(file: impl BufRead, known_head: Option<AuditHash>, progress: &Progress) -> Result<Verified, Failure> {
     let mut verified: Option<Verified> = None;
-    let mut lines = (1_u64..).zip(file.lines());
+    let mut lines = (1_u64..).zip(bounded_lines(file));
     while let Some((number, line)) = lines.next() {
         let told = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
         let line = line.map_err(|error| told(&error))?;
@@ -362,5 +376,53 @@ mod tests {
         records[3] = crate::storage::codec::encode_audit_record(&forged);
         let lines: Vec<String> = records.iter().map(|record| render_line(record).expect("an audit record")).collect();
         assert!(error_message(&lines).starts_with("line 4: command 3.0: recorded as"));
+    }
+
+    #[test]
+    fn endless_or_deeply_nested_line_is_refused() {
+        let endless = verify(BufReader::new(io::repeat(b' ')), None, &Progress::Hidden).err().expect("it has no end");
+        assert_eq!(endless.message, "line 1: it has more than 4194304 bytes");
+        assert_eq!(error_message(&["[".repeat(1_000_000)]), "line 1 is not an audit line");
+    }
+
+    /// Returns the records of the released export, which has every kind of command of that release.
+    fn released_records() -> Vec<Vec<u8>> {
+        let archive = File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/fixtures/cluster-0.1.0.tar.gz"));
+        let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(archive.unwrap()));
+        let export = archive.entries().unwrap().flatten().find(|file| file.path().unwrap().ends_with("audit.jsonl"));
+        BufReader::new(export.unwrap()).lines().map(|line| parse_record(&line.unwrap()).unwrap()).collect()
+    }
+
+    /// Takes the input as a file, and then as the record after a history. A mutation would break
+    /// the hash chain, so that record gets the right link, as from a forger.
+    #[test]
+    fn fuzz_audit_lines() {
+        static HISTORY: std::sync::LazyLock<Vec<Vec<u8>>> = std::sync::LazyLock::new(released_records);
+        let seeds = [HISTORY.clone(), vec![lines().join("\n").into_bytes()]].concat();
+        crate::fuzz::run(&seeds, |input| {
+            let check = |file: &[u8]| {
+                let verified = verify(file, None, &Progress::Hidden).map_err(|failure| failure.message);
+                let result = verified.and_then(|verified| check_result(&verified, false, true));
+                result.inspect_err(|why| crate::fuzz::assert_discreet(why, &[])).is_ok()
+            };
+            if check(input) {
+                assert!(input.lines().flatten().all(|line| render_line(&parse_record(&line).unwrap()).unwrap() == line));
+            }
+            let Ok(mut record) = crate::storage::codec::decode_audit_record(input) else { return };
+            let line = render_line(input).unwrap();
+            assert!(!line.contains('\n') && parse_record(&line).unwrap() == input);
+            check(line.as_bytes());
+            let before = HISTORY.iter().take(usize::try_from(record.position.index).unwrap());
+            let mut replay = Replay::default();
+            for earlier in before {
+                replay.feed(earlier).unwrap();
+                record.previous = AuditHash::of(earlier);
+            }
+            let linked = crate::storage::codec::encode_audit_record(&record);
+            assert_eq!(crate::storage::codec::decode_audit_record(&linked).unwrap(), record);
+            if replay.feed(&linked).is_ok() {
+                assert!(replay.violations().is_empty(), "outcomes that follow the rules keep the invariants");
+            }
+        });
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! It holds tokens and personal data, so no error quotes it.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use bytes::Bytes;
@@ -9,7 +10,7 @@ use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::uri::PathAndQuery;
 use serde_json::{Deserializer, Value};
 
-use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_FILE_BYTES_MAX};
+use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_FILE_BYTES_MAX, REPLAY_NOTIFICATION_BYTES_MAX};
 use crate::operations::config::input;
 use crate::operations::exit::{Code, Failure};
 
@@ -31,12 +32,12 @@ pub(super) struct Notification {
 }
 
 pub(super) fn read(file: &Path) -> Result<Vec<Notification>, Failure> {
-    if file.metadata().is_ok_and(|stat| stat.len() > REPLAY_FILE_BYTES_MAX) {
-        let message = format!("{} has more than {REPLAY_FILE_BYTES_MAX} bytes", file.display());
-        return Err(Failure::new(Code::Usage, message, "nothing was sent; split it into smaller files"));
-    }
-    let text = input::read_file(file).map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
+    let text = input::read_file_up_to(file, REPLAY_FILE_BYTES_MAX).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => {
+            let message = format!("{} has more than {REPLAY_FILE_BYTES_MAX} bytes", file.display());
+            Failure::new(Code::Usage, message, "nothing was sent; split it into smaller files")
+        }
+        _ => Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file"),
     })?;
     parse(&text)
         .map_err(|(line, why)| Failure::new(Code::Usage, format!("line {line} is not a valid notification: {why}"), FORM))
@@ -49,9 +50,11 @@ fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
     loop {
         let rest = text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
         line += text[..text.len() - rest.len()].matches('\n').count();
-        let mut values = Deserializer::from_str(rest).into_iter::<Value>();
+        let within_limit = &rest.as_bytes()[..rest.len().min(REPLAY_NOTIFICATION_BYTES_MAX)];
+        let mut values = Deserializer::from_slice(within_limit).into_iter::<Value>();
         let Some(value) = values.next() else { return Ok(notifications) };
         let value = value.map_err(|error| match error.is_eof() {
+            true if within_limit.len() < rest.len() => (line, "it has more than 1 MiB"),
             true => (line, "the file ends in the middle of it"),
             false => (line, "it is not JSON, or is nested too deeply"),
         })?;
@@ -92,7 +95,8 @@ fn headers(saved: &Value) -> Result<HeaderMap, &'static str> {
             other => other.to_string(),
         };
         if !CONNECTION_HEADERS.contains(&name) {
-            headers.insert(name, HeaderValue::from_str(&text).map_err(|_| "one of its headers has an invalid value")?);
+            let value = HeaderValue::from_str(&text).map_err(|_| "one of its headers has an invalid value")?;
+            headers.try_insert(name, value).map_err(|_| "it has too many headers")?;
         }
     }
     Ok(headers)
@@ -103,6 +107,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::fuzz;
 
     const TOKEN: &str = "hush-hush";
 
@@ -144,11 +149,45 @@ mod tests {
             (json!({"id": "inv-1", "status": "PAID"}).to_string(), "keys gateway and body"),
             (with("gateway", json!(format!("xendit?{TOKEN}"))), "not a name"),
             (with("body", json!(7)), "its body"),
+            (with("body", json!("é".repeat(REPLAY_NOTIFICATION_BYTES_MAX / 2))), "more than 1 MiB"),
+            (with("headers", (0..40_000).map(|number| (format!("h{number}"), "")).collect()), "too many headers"),
             (with("headers", json!(TOKEN)), "not an object"),
             (with("headers", json!({format!("x-callback-token: {TOKEN}"): ""})), "invalid name"),
         ] {
             let (line, why) = parse(&format!("{}\n{second}", saved())).unwrap_err();
             assert!(line == 2 && why.contains(cause), "{line}: {why}");
         }
+    }
+
+    #[test]
+    fn file_past_the_limit_is_not_read() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(REPLAY_FILE_BYTES_MAX + 1).unwrap();
+        assert!(read(file.path()).unwrap_err().next.contains("split it"));
+    }
+
+    #[test]
+    fn fuzz_replay_files() {
+        let logged = json!({"gateway": " Midtrans", "body": {"amount": 2e4}, "headers": {"A": [TOKEN], "Host": 3, "b": null}});
+        let seeds =
+            [format!("{}\r\n\u{feff}{}", saved(), json!(saved().to_string())), format!("{:#}", json!([logged, saved()]))];
+        fuzz::run(&seeds.map(String::into_bytes), |input| {
+            let text = String::from_utf8_lossy(input);
+            let lines = 1..=text.matches('\n').count() + 1;
+            let notifications = parse(&text).unwrap_or_else(|(line, why)| {
+                assert!(lines.contains(&line));
+                fuzz::assert_discreet(why, &[TOKEN]);
+                Vec::new()
+            });
+            for read in notifications {
+                assert!(lines.contains(&read.line));
+                assert_eq!(read.path.path().strip_prefix("/v1/webhooks/"), Some(read.gateway.as_str()));
+                assert!(!CONNECTION_HEADERS.iter().any(|name| read.headers.contains_key(name)));
+                let text = |bytes| str::from_utf8(bytes).unwrap();
+                let headers: Value = read.headers.iter().map(|(name, value)| (name.as_str(), text(value.as_bytes()))).collect();
+                let again = json!({"gateway": read.gateway, "headers": headers, "body": text(&read.body)});
+                assert_eq!(parse(&again.to_string()), Ok(vec![Notification { line: 1, ..read }]));
+            }
+        });
     }
 }
