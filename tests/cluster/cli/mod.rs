@@ -6,3 +6,4 @@ mod commands;
 mod diagnostics;
 mod finance;
 mod reconcile;
+mod workbooks;

@@ -71,8 +71,8 @@ pub(crate) struct SettleArgs {
     /// Reference of the transfer in the payer's books, never a person's name or account number
     #[arg(long, required_unless_present = "file")]
     reference: Option<String>,
-    /// Settle every payout in a CSV file with the columns payment, amount and reference, and
-    /// optionally status
+    /// Settle every payout in a CSV or xlsx file with the columns payment, amount and reference,
+    /// and optionally status
     #[arg(long, value_name = "FILE", conflicts_with_all = ["payment", "amount_idr", "reference"])]
     file: Option<PathBuf>,
 }

@@ -71,7 +71,8 @@ fn payouts(mut table: Table) -> Result<Vec<Payout>, String> {
 }
 
 fn payout(table: &Table) -> Result<Payout, String> {
-    let (gateway, payment_id) = table.text(PAYMENT)?.split_once('/').unwrap_or((table.text(GATEWAY)?, table.text(PAYMENT)?));
+    let payment = table.id(PAYMENT)?;
+    let (gateway, payment_id) = payment.split_once('/').unwrap_or((table.text(GATEWAY)?, payment));
     let (gateway, payment_id) = (gateway.to_ascii_lowercase(), payment_id.to_owned());
     if Gateway::new(&gateway).is_err() || PaymentId::new(&payment_id).is_err() {
         return Err(table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`"));
@@ -81,7 +82,7 @@ fn payout(table: &Table) -> Result<Payout, String> {
     if is_paid && table.has(STATUS) && !PAID.contains(&status.as_str()) {
         return Err(table.bad(STATUS, "is unknown: write success or failed"));
     }
-    let (amount_idr, reference) = (table.rupiah(AMOUNT)?, if is_paid { table.text(REFERENCE)? } else { "" });
+    let (amount_idr, reference) = (table.rupiah(AMOUNT)?, if is_paid { table.id(REFERENCE)? } else { "" });
     if reference.contains("E+") {
         return Err(table.bad(REFERENCE, "was rounded by a spreadsheet: format the column as text"));
     }
@@ -95,11 +96,12 @@ fn payout(table: &Table) -> Result<Payout, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fuzz;
+    use crate::operations::cli::ledger::table::fixtures::{fuzz_seeds, fuzzed_file, resaved, saved, xlsx};
 
     fn read_bytes(bytes: &[u8]) -> Result<Vec<Payout>, String> {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, bytes).unwrap();
-        read(file.path()).map_err(|failure| failure.message)
+        let file = saved(bytes);
+        read(file.path()).map_err(|failure| failure.message.replace(file.path().to_str().unwrap(), "FILE"))
     }
 
     fn parse(text: &str) -> Result<Vec<Payout>, String> {
@@ -114,6 +116,7 @@ mod tests {
         let wanted = read_bytes(clean.as_bytes()).unwrap().remove(0).request;
         for (saved, row) in [
             (&utf16[..], 2),
+            (&xlsx("Laporan\n\nPayment,Nominal,Reference\nmidtrans/p-1,1020000,'007\nTotal,=SUM(B4)=1020000"), 4),
             (clean.replace('\n', "\r").as_bytes(), 2),
             ("\u{feff}Reference,Amount,Payment\r\n'007,\"IDR 1,020,000.00\", midtrans/p-1 \r\n,,\r\n,\"1,020,000\",\r\n".as_bytes(), 2),
             (b"sep=;\nLaporan transfer\n\nNama;Gateway;ID Pembayaran;Nominal (Rp);No. Referensi;Status\n\nRen\xe9;Midtrans;p-1;Rp 1.020.000,00;007;BERHASIL\nTotal;;;1.020.000;1;\n", 6),
@@ -148,5 +151,44 @@ mod tests {
         assert!(read_bytes(b"PK\x03\x04").unwrap_err().contains("save it as CSV"));
         let retried = parse("payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
         assert_eq!(retried.iter().map(|payout| payout.is_paid).collect::<Vec<_>>(), [false, true]);
+    }
+
+    #[test]
+    fn id_that_a_spreadsheet_changed_is_refused() {
+        let read = |row| read_bytes(&xlsx(&format!("gateway,payment,amount,reference\n{row}")));
+        let request = read("bank,123456789012345,20000,202610050001234").unwrap().remove(0).request;
+        assert_eq!([request.payment_id, request.reference], ["123456789012345", "202610050001234"]);
+        for (row, cause) in [
+            ("bank,1234567890123456,20000,r", "row 2, column 2 (payment) is a number of more than 15 digits"),
+            ("bank,p-1,20000,2026100500012345678", "row 2, column 4 (reference) is a number of more than 15 digits"),
+            ("bank,p-1,20000,2026-10-01", "row 2, column 4 (reference) is a date"),
+            ("bank,p-1,20.125,r", "row 2, column 3 (amount) is a number with a fraction"),
+        ] {
+            let why = read(row).unwrap_err();
+            assert!(why.contains(cause), "{why}");
+        }
+    }
+
+    #[test]
+    fn fuzz_payouts() {
+        let csv = "Laporan\nNama,Gateway,Payment,Amount,Reference,Status\nSiti,bank,p-1,\"Rp20.000,-\",,Gagal\n\
+                   Siti,,bank/p-1,20000,20261005,success\nSiti,bank,p-2,=1+1=2,r-2,paid\nTotal,,,20002\n";
+        fuzz::run(&fuzz_seeds(csv), |input| {
+            let payouts = match read_bytes(&fuzzed_file(input)) {
+                Ok(payouts) => payouts,
+                Err(why) => return fuzz::assert_discreet(&why, &["Siti"]),
+            };
+            let (mut written, mut paid) = (csv::Writer::from_writer(Vec::new()), Vec::new());
+            written.write_record(["payment", "amount", "reference"]).unwrap();
+            for Payout { request, .. } in payouts.iter().filter(|payout| payout.is_paid) {
+                let payment = format!("{}/{}", request.gateway, request.payment_id);
+                written.write_record([payment, request.amount_idr.to_string(), request.reference.clone()]).unwrap();
+                paid.push(request.clone());
+            }
+            // This also fails if a payment is paid out twice.
+            let again = read_bytes(&written.into_inner().unwrap()).unwrap_or_default();
+            assert_eq!(again.into_iter().map(|payout| payout.request).collect::<Vec<_>>(), paid);
+            resaved(input).iter().for_each(|other| assert_eq!(read_bytes(other).unwrap(), payouts));
+        });
     }
 }
