@@ -5,6 +5,8 @@ mod compare;
 mod dates;
 mod spool;
 mod statement;
+#[cfg(test)]
+mod tests;
 
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
@@ -40,7 +42,7 @@ const NOT_COMPARED: usize = 4;
 #[derive(Debug, Args)]
 #[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
 pub(crate) struct ReconcileArgs {
-    /// The statement, in CSV
+    /// The statement, in CSV or xlsx
     file: PathBuf,
     /// midtrans or xendit
     #[arg(long, value_parser = parse_source)]
