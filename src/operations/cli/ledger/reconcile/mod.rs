@@ -6,6 +6,8 @@ mod compare;
 mod dates;
 mod spool;
 mod statement;
+#[cfg(test)]
+mod tests;
 
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
