@@ -150,11 +150,11 @@ pub enum Refusal {
     PaymentUnknown,
     #[error("neither the payment nor its settlement was recorded at this position")]
     EntryUnknown,
-    #[error("the gateway has reversed the payment, so it cannot be corrected")]
+    #[error("the payment has a reversal since that entry, so it cannot be corrected")]
     PaymentReversed,
     #[error("the payment's refund is settled: correct the settlement first")]
     RefundSettled,
-    #[error("the payment's reversals would exceed its amount")]
+    #[error("the payment has less left to reverse")]
     ReversalTooLarge,
     #[error("the payment has too many partial reversals: only the rest can be reversed")]
     ReversalsFull,

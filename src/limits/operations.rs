@@ -53,8 +53,8 @@ pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
 pub const TIMING_SAMPLES_MIN: usize = 3;
 
 /// Scales the timeout of an exchange between peers to their distance, for which the heartbeat
-/// interval stands. The timeouts are sized for heartbeats of up to 100 ms, and grow with longer ones
-/// to four times their value, which `raft.profile = "region"` reaches.
+/// interval stands. The timeouts are sized for heartbeats of up to 100 ms, and grow with longer
+/// ones to four times their value, which `raft.profile = "region"` reaches.
 #[must_use]
 pub fn scaled_timeout(timeout: Duration, heartbeat: Duration) -> Duration {
     timeout.mul_f64(heartbeat.div_duration_f64(Duration::from_millis(100)).clamp(1.0, 4.0))

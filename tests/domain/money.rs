@@ -81,7 +81,7 @@ fn every_rupiah_has_its_place() {
     for (commands, sums) in [
         //                                                            received  issued fees   held     due refunded reversed  lost
         (vec![paid_with_fee()],                                        [20_141, 20_000, 141,     0,      0,      0,      0,      0]),
-        (vec![with_details(paid(), 141, &[])],                         [20_000, 20_000,   0,     0,      0,      0,      0,      0]),
+        (vec![with_details(paid(), 141, &[])],                         [20_000,      0,   0,     0, 20_000,      0,      0,      0]),
         (vec![cancel(1), paid_with_fee()],                             [20_141,      0,   0,     0, 20_141,      0,      0,      0]),
         (vec![paid_with_fee(), void(1)],                               [20_141,      0, 141, 5_000, 15_000,      0,      0,      0]),
         (vec![paid_with_fee(), void_for_seller(1)],                    [20_141,      0,   0,     0, 20_141,      0,      0,      0]),
@@ -95,6 +95,7 @@ fn every_rupiah_has_its_place() {
         (vec![paid(), refund(part(5_000)), chargeback(total(10_000))], [20_000, 10_000,   0,     0,      0,      0, 10_000,      0]),
         (vec![paid(), used(), chargeback(Whole)],                      [20_000, 10_000,   0,     0,      0,      0, 20_000, 10_000]),
         (vec![paid(), void(1), chargeback(Whole)],                     [20_000,      0,   0,     0,      0, 15_000,  5_000,      0]),
+        (vec![paid(), refund(Whole), chargeback(part(20_000))],        [20_000,      0,   0,     0,      0,      0, 40_000, 20_000]),
         (vec![short(), refund(Whole)],                                 [ 2_000,      0,   0,     0,      0,  2_000,      0,      0]),
         (vec![short(), refund(part(500))],                             [ 2_000,      0,   0,     0,  1_500,    500,      0,      0]),
         (vec![short(), refund(part(500)), settle("p", 1_500, "t")],    [ 2_000,      0,   0,     0,      0,  2_000,      0,      0]),
@@ -146,6 +147,20 @@ fn reversal_counts_once_however_it_is_reported() {
 }
 
 #[test]
+fn chargeback_is_never_taken_for_a_repeat_of_a_refund() {
+    Books::of([paid(), reverse("p", "r1", Whole)]).refuses(&reverse("p", "c1", Whole), Refusal::ReversalTooLarge);
+}
+
+#[test]
+fn bounced_payout_is_due_again_after_an_earlier_reversal() {
+    let mut books =
+        Books::of([paid(), reverse("p", "r1", part(10_000)), void_for_seller(1), settle("p", 10_000, "t"), correct("p", 13)]);
+    assert_eq!(books.sums(), [20_000, 0, 0, 0, 10_000, 0, 10_000, 0]);
+    let settled_by_gateway = books.run(&reverse("p", "r2", Whole)).place.log_index;
+    books.refuses(&correct("p", settled_by_gateway), Refusal::PaymentReversed);
+}
+
+#[test]
 fn seller_voids_at_any_time_but_only_once() {
     let mut books = Books::of([paid(), pay("q", 2, 20_000), void(2)]);
     books.now_ms += VOID_WINDOW_MS_DEFAULT + 1;
@@ -186,7 +201,8 @@ fn report_without_a_fee_repeats_one_with_it() {
 #[test]
 fn two_ids_of_one_payment_count_once_in_either_order() {
     let xendit = |id: &str, ids: &[&str]| with_details(pay_through("xendit", id, 1, 20_000), 0, ids);
-    let pairs = ["ewc_", "qrpy_", "plc_", "py-"].map(|prefix| [xendit(&format!("{prefix}{UUID}"), &[]), xendit(UUID, &[])]);
+    let pairs =
+        ["ewc_", "qrpy_", "plc_", "py-", "ddpy-"].map(|prefix| [xendit(&format!("{prefix}{UUID}"), &[]), xendit(UUID, &[])]);
     let linked =
         [[xendit("1476", &["57fb"]), xendit("57fb", &[])], [xendit("invoice", &[&format!("ewc_{UUID}")]), xendit(UUID, &[])]];
     for [notified, reported] in pairs.into_iter().chain(linked) {

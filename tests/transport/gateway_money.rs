@@ -119,6 +119,18 @@ async fn one_dana_transaction_confirms_one_notification() {
 }
 
 #[tokio::test]
+async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
+    let (mut node, charges) = start(true).await;
+    let card = notice(ORDER, 20_000, "deny", json!({"payment_type": "credit_card", "transaction_id": "T1"}));
+    let dana = |order| notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": "T2"}));
+    charges.lock().unwrap().extend([(ORDER.to_owned(), card.clone()), ("T2".to_owned(), dana("T2"))]);
+    assert_eq!(midtrans(&node, dana(ORDER).to_string()).await, recorded());
+    assert_eq!(midtrans(&node, card.to_string()).await, answer(200, "ignored"));
+    assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
     let (mut node, _) = start(false).await;
     let told = |status, more| notice(ORDER, 20_000, status, more).to_string();

@@ -255,11 +255,12 @@ async fn earlier_attempt_that_ends_late_is_no_reversal() {
     };
     let ignored = (200, "ignored".to_owned());
     assert_eq!(midtrans(&node, ended("deny", "credit_card")).await, ignored);
-    for says in [status("deny", "202"), MockResponse::Failure(StatusCode::BAD_GATEWAY)] {
+    let failure = (MockResponse::Failure(StatusCode::BAD_GATEWAY), (503, "unavailable".to_owned()));
+    for (says, expected) in [(status("deny", "202"), reversed()), failure] {
         *asked.says.lock().unwrap() = says;
         assert_eq!(midtrans(&node, ended("expire", "bank_transfer")).await, ignored);
-        assert_eq!(midtrans(&node, ended("deny", "bank_transfer")).await, reversed());
-        assert_eq!(midtrans(&node, ended("expire", "credit_card")).await, reversed());
+        assert_eq!(midtrans(&node, ended("deny", "bank_transfer")).await, expected);
+        assert_eq!(midtrans(&node, ended("expire", "credit_card")).await, expected);
     }
     node.stop().await;
 }

@@ -35,7 +35,7 @@ pub(super) fn decide<V: LedgerView>(
     if !is_settlement && records.payment.recorded != entry {
         return refused(Refusal::EntryUnknown);
     }
-    if !records.payment.reversals.is_empty() {
+    if records.payment.reversals.iter().any(|reversal| reversal.place >= entry) {
         return refused(Refusal::PaymentReversed);
     }
     let mut correction = Correction {

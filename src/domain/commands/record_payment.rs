@@ -4,9 +4,12 @@
 //!
 //! An unpaid order past its expiry stays payable until `ExpireOrders` releases its reservation.
 
+use std::iter::once;
+
 use super::{Step, find_payment, first_unequal, series_of_order};
 use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::{LedgerView, payment_ids};
+use crate::domain::level::FeatureLevel;
 use crate::domain::names::{OrderId, PaymentId, PaymentName, Rupiah};
 use crate::domain::order::{Issue, Order, OrderState};
 use crate::domain::payment::{Payment, PaymentDetails, PaymentOutcome};
@@ -35,11 +38,9 @@ pub(super) fn decide<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(4);
-    let mut fee = details.fee;
-    let outcome = match classify(view, order, amount, fee)? {
+    let outcome = match classify(view, order, amount.minus(details.fee))? {
         Verdict::RefundDue(reason) => reason,
         Verdict::Issue { mut order, mut series } => {
-            fee = amount.minus(order.amount);
             let serials = series.issue(order.quantity);
             let issue = Issue { first: serials.first, paid_by: name.clone(), place: step.place, at: step.now };
             let issued = OrderState::Issued { issue, stamped: 0 };
@@ -56,8 +57,8 @@ pub(super) fn decide<V: LedgerView>(
         outcome: outcome.clone(),
         recorded: step.place,
         recorded_at: step.now,
-        fee,
-        aliases: unused_ids(view, name, details)?,
+        fee: details.fee,
+        aliases: unused_ids(view, step, name, details)?,
         reversals: Vec::new(),
         lost: Rupiah::ZERO,
     };
@@ -100,12 +101,21 @@ fn find_recorded<V: LedgerView>(
     Ok(None)
 }
 
-/// Returns the ids in `details` that do not name a payment yet.
-fn unused_ids<V: LedgerView>(view: &V, name: &PaymentName, details: &PaymentDetails) -> Result<Vec<PaymentId>, V::Error> {
+/// Returns the further ids of a new payment that do not name a payment yet.
+fn unused_ids<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    details: &PaymentDetails,
+) -> Result<Vec<PaymentId>, V::Error> {
     let mut unused = Vec::new();
-    for id in details.exclusive_id.iter().chain(&details.other_ids) {
-        if *id != name.payment_id && !unused.contains(id) && payment_ids::find(view, &name.with_id(id.clone()))?.is_none() {
-            unused.push(id.clone());
+    let given = || details.exclusive_id.iter().chain(&details.other_ids);
+    let is_level_one = step.level >= FeatureLevel::ONE;
+    let implied =
+        once(&name.payment_id).chain(given()).filter(|_| is_level_one).filter_map(|id| payment_ids::implied_alias(name, id));
+    for id in given().cloned().chain(implied) {
+        if id != name.payment_id && !unused.contains(&id) && payment_ids::find(view, &name.with_id(id.clone()))?.is_none() {
+            unused.push(id);
         }
     }
     Ok(unused)
@@ -122,7 +132,7 @@ enum Verdict {
 }
 
 /// The reasons in the order of [`PaymentOutcome`]: the first that applies is recorded.
-fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah, fee: Rupiah) -> Result<Verdict, V::Error> {
+fn classify<V: LedgerView>(view: &V, order: OrderId, price: Rupiah) -> Result<Verdict, V::Error> {
     let Some(order) = view.order(order)? else {
         return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
     };
@@ -133,8 +143,8 @@ fn classify<V: LedgerView>(view: &V, order: OrderId, amount: Rupiah, fee: Rupiah
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
     // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is
-    // refunded. A seller may list a fee without adding it to the price.
-    if amount.minus(fee) != order.amount && amount != order.amount {
+    // refunded.
+    if price != order.amount {
         return Ok(Verdict::RefundDue(PaymentOutcome::WrongAmount));
     }
     let mut series = series_of_order(view, order.series)?;

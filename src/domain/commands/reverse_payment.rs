@@ -32,10 +32,12 @@ pub(super) fn decide<V: LedgerView>(
         ReversedAmount::Total(total) => total.minus(payment.reversed()),
         ReversedAmount::Whole => left,
     };
-    if amount > left {
+    // Each kind has its own bound, because a bank can take back money that was already refunded.
+    let of_kind = payment.reversals.iter().filter(|reversal| reversal.kind == kind);
+    if amount == Rupiah::ZERO || of_kind.fold(amount, |sum, reversal| sum.plus(reversal.amount)) > payment.amount {
         return refused(Refusal::ReversalTooLarge);
     }
-    if amount < left && payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX {
+    if payment.reversals.len() >= limits::PARTIAL_REVERSALS_MAX && (amount < left || left == Rupiah::ZERO) {
         return refused(Refusal::ReversalsFull);
     }
 
@@ -81,7 +83,9 @@ fn repeated(
     };
     let replayed = |reversal: &Reversal| Decision::replayed(reversal.place, outcome(payment, reversal.clone()));
     let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference) else {
-        let stated_total = stated_total?;
+        // A first chargeback is news, even if refunds have reached its total.
+        let is_news = kind == ReversalKind::Chargeback && payment.reversals.iter().all(|reversal| reversal.kind != kind);
+        let stated_total = stated_total.filter(|_| !is_news)?;
         return with_totals().find(|(_, total)| *total >= stated_total).map(|(reversal, _)| replayed(reversal));
     };
     let is_same_amount = stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);

@@ -1,5 +1,5 @@
-//! Invariants of reversals and corrections: no more goes back than was paid, and no unused stamp
-//! stays valid once its money is gone.
+//! Invariants of reversals and corrections: no more is refunded or charged back than was paid, and
+//! no unused stamp stays valid once its money is gone.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use super::Violation;
 use super::money::{idr, issuing_payment};
 use crate::domain::ledger::MemoryLedger;
 use crate::domain::order::Order;
-use crate::domain::payment::Payment;
+use crate::domain::payment::{Payment, ReversalKind};
 
 #[must_use]
 pub fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -33,9 +33,10 @@ fn conflict(ledger: &MemoryLedger, payment: &Payment) -> Option<&'static str> {
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
     let withdrew_from_due =
         |due| payment.reversals.iter().any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount);
+    let sum_of = |kind| payment.reversals.iter().filter(|it| it.kind == kind).map(|it| idr(it.amount)).sum::<u128>();
     if ledger.peek_correction(payment.recorded).is_some() {
         Some("was corrected, but is still recorded")
-    } else if payment.reversed() > payment.amount {
+    } else if [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().any(|kind| sum_of(kind) > idr(payment.amount)) {
         Some("is reversed by more than its amount")
     } else if !(returned..=paid_out).contains(&refund_parts) {
         Some("has reversals that disagree with its refund")
@@ -71,7 +72,7 @@ mod tests {
     use super::super::violations;
     use super::*;
     use crate::domain::{
-        Change, Command, CorrectionReason, LedgerTime, Place, ReversalKind, ReversedAmount, Rupiah, SettlementReference, apply,
+        Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah, SettlementReference, apply,
     };
 
     /// The fixture, after a partial reversal of p1 and p4 and a correction of p2.

@@ -10,21 +10,36 @@ use super::LedgerView;
 use crate::domain::names::{OrderId, PaymentId, PaymentName};
 use crate::domain::payment::Payment;
 
+/// The prefixes that a bare UUID is looked up with, which finds payments from before level 1 too.
 const XENDIT_PREFIXES: [&str; 6] = ["ewc_", "qrpy_", "plc_", "py-", "pymt-", "pr-"];
+const UUID_CHARS: usize = 36;
+
+/// Splits one of Xendit's ids into its prefix, which may be empty, and its UUID.
+fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)> {
+    let id = Some(id.as_str()).filter(|_| of.gateway.as_str() == "xendit")?;
+    let (prefix, uuid) = id.split_at(id.len().checked_sub(UUID_CHARS)?);
+    let letters = prefix.strip_suffix(['_', '-']);
+    let is_prefix =
+        letters.is_some_and(|letters| (1..=5).contains(&letters.len()) && letters.bytes().all(|b| b.is_ascii_lowercase()));
+    OrderId::parse(uuid).ok().filter(|_| is_prefix || prefix.is_empty())?;
+    Some((prefix, PaymentId::new(uuid).ok()?))
+}
+
+/// Returns the UUID of an id of `name` that a look-up of that UUID would not find.
+#[must_use]
+pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
+    split(name, id).filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix)).map(|(_, uuid)| uuid)
+}
 
 /// Returns the other ways in which the gateway writes the id of `name`.
-#[must_use]
-pub fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
-    if name.gateway.as_str() != "xendit" {
-        return Vec::new();
+fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
+    let prefixed =
+        |prefix| PaymentId::new(&format!("{prefix}{}", name.payment_id)).expect("a UUID with a short prefix is valid");
+    match split(name, &name.payment_id) {
+        Some(("", _)) => XENDIT_PREFIXES.map(|prefix| name.with_id(prefixed(prefix))).into(),
+        Some((_, uuid)) => vec![name.with_id(uuid)],
+        None => Vec::new(),
     }
-    let id = name.payment_id.as_str();
-    let is_uuid = |text: &&str| OrderId::parse(text).is_ok();
-    let named = |text: &str| name.with_id(PaymentId::new(text).expect("a UUID with a short prefix is a valid id"));
-    if is_uuid(&id) {
-        return XENDIT_PREFIXES.iter().map(|prefix| named(&[prefix, id].concat())).collect();
-    }
-    XENDIT_PREFIXES.iter().filter_map(|prefix| id.strip_prefix(prefix)).filter(is_uuid).map(named).collect()
 }
 
 /// Returns the payment that was recorded under `name`, in any spelling.

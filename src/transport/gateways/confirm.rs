@@ -73,7 +73,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         Some(match current {
             // Without aliases, nothing would keep that transaction from confirming a second
             // payment.
-            Ok(ChargeStatus::Paid(Confirmed { sole_link: Some(_), .. })) if !self.has_level_one() => Ok(ChargeStatus::NotFound),
+            Ok(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })) if !self.has_level_one() => Ok(ChargeStatus::NotFound),
             current => current,
         })
     }
@@ -86,7 +86,34 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
         let unconfirmed = if stated.fee <= self.midtrans.unconfirmed_fee_max { stated.fee } else { Rupiah::ZERO };
         let fee = confirmed.and_then(|confirmed| confirmed.fee).unwrap_or(unconfirmed);
-        PaymentDetails { fee, exclusive_id: confirmed.and_then(|confirmed| confirmed.sole_link.clone()), ..stated }
+        let transaction = confirmed.and_then(|confirmed| confirmed.transaction.clone());
+        if confirmed.is_some_and(|confirmed| confirmed.is_sole_link) {
+            return PaymentDetails { fee, exclusive_id: transaction, ..stated };
+        }
+        PaymentDetails { fee, other_ids: transaction.into_iter().collect(), ..stated }
+    }
+
+    /// Adds the details to a `RecordPayment`, if the ledger takes them.
+    pub(super) async fn with_details(
+        &self,
+        command: Command,
+        details: PaymentDetails,
+        deadline: Instant,
+    ) -> Result<Command, WebhookResponse> {
+        let (Command::RecordPayment { payment, order, amount }, true) = (command.clone(), self.has_level_one()) else {
+            return Ok(command);
+        };
+        // A seller may list a fee without adding it to the price. A price never changes, so this
+        // node's own state will do if it has the order.
+        for consistency in [Consistency::Stale, Consistency::Linearizable].into_iter().filter(|_| details.fee > Rupiah::ZERO) {
+            let (_, found) =
+                self.handler.read(consistency, left(deadline), move |view| view.order(order)).await.map_err(unavailable)?;
+            if let Some(found) = found {
+                let fee = if found.amount == amount { Rupiah::ZERO } else { details.fee };
+                return Ok(Command::record_payment(payment, order, amount, PaymentDetails { fee, ..details }));
+            }
+        }
+        Ok(Command::record_payment(payment, order, amount, details))
     }
 
     /// Records a payment unless Midtrans says that it is not paid. A payment that is already in the
@@ -98,12 +125,13 @@ impl<N: LedgerNode> WebhookServer<N> {
         mut deadline: Instant,
     ) -> Result<WebhookResponse, WebhookResponse> {
         let record = async |confirmed: Option<&Confirmed>, deadline| {
-            self.record(vec![self.with_details(command.clone(), self.trusted_details(notification, confirmed))], deadline).await
+            let command = self.with_details(command.clone(), self.trusted_details(notification, confirmed), deadline).await?;
+            Ok(self.record(vec![command], deadline).await)
         };
         let (outcome, why) = match self.current_status(notification, &mut deadline).await {
-            None => return Ok(record(None, deadline).await),
+            None => return record(None, deadline).await,
             Some(Ok(ChargeStatus::Paid(confirmed))) if confirmed.returned.is_none() => {
-                return Ok(record(Some(&confirmed), deadline).await);
+                return record(Some(&confirmed), deadline).await;
             }
             Some(Ok(ChargeStatus::Paid(confirmed))) => {
                 return self
@@ -120,7 +148,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             Some(Err(why)) => (Outcome::Unavailable, why),
         };
         match self.find_payment(notification.about.payment.as_slice(), deadline).await {
-            Ok(Some(_)) => Ok(record(None, deadline).await),
+            Ok(Some(_)) => record(None, deadline).await,
             Ok(None) => Err(WebhookResponse::new(outcome, Some(why))),
             Err(_) => Err(WebhookResponse::new(Outcome::Unavailable, Some(why))),
         }

@@ -53,7 +53,7 @@ use super::{
 };
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, FeatureLevel, PaymentDetails, Role, Rupiah};
+use crate::domain::{self, Caller, Command, Credential, FeatureLevel, Role, Rupiah};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::CallKind;
@@ -206,16 +206,6 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// Whether the ledger takes callers, fees, aliases and reversals.
     pub(super) fn has_level_one(&self) -> bool {
         self.handler.node().level() >= FeatureLevel::ONE
-    }
-
-    /// Adds the details to a `RecordPayment`, if the ledger takes them.
-    pub(super) fn with_details(&self, command: Command, details: PaymentDetails) -> Command {
-        match command {
-            Command::RecordPayment { payment, order, amount } if self.has_level_one() => {
-                Command::record_payment(payment, order, amount, details)
-            }
-            command => command,
-        }
     }
 
     /// Commits the commands of one notification in one log entry.

@@ -76,9 +76,13 @@ impl<N: LedgerNode> WebhookServer<N> {
             gateway: Gateway::new(Source::Midtrans.name()).expect("gateway names are valid"),
             payment_id: PaymentId::new(&order.to_string()).expect("a UUID is a valid id"),
         };
-        let details = PaymentDetails { fee: confirmed.fee.unwrap_or_default(), ..PaymentDetails::default() };
-        let command = self.with_details(Command::RecordPayment { payment, order, amount: confirmed.amount }, details);
-        let outcome = self.commit(vec![command], WEBHOOK_RESPONSE_TIMEOUT).await.outcome;
+        let (fee, other_ids) = (confirmed.fee.unwrap_or_default(), confirmed.transaction.into_iter().collect());
+        let (command, deadline) =
+            (Command::RecordPayment { payment, order, amount: confirmed.amount }, Instant::now() + WEBHOOK_RESPONSE_TIMEOUT);
+        let outcome = match self.with_details(command, PaymentDetails { fee, other_ids, exclusive_id: None }, deadline).await {
+            Ok(command) => self.commit(vec![command], WEBHOOK_RESPONSE_TIMEOUT).await.outcome,
+            Err(response) => response.outcome,
+        };
         if outcome == Outcome::Unavailable {
             self.metrics.polls_failed.add(1);
             return None;

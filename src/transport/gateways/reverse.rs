@@ -8,16 +8,20 @@ use tokio::time::Instant;
 
 use super::confirm::{reversed, unavailable};
 use super::http::WebhookServer;
-use super::midtrans::{ChargeStatus, Confirmed};
+use super::midtrans::{ChargeStatus, Confirmed, Returned};
 use super::response::WebhookResponse;
 use super::{Notification, Outcome, ReportedReversal};
-use crate::domain::{Command, PaymentName, ReversedAmount};
+use crate::domain::{Command, PaymentName, ReversalKind, ReversedAmount};
 use crate::transport::ledger_node::LedgerNode;
 
 type Handled = Result<WebhookResponse, WebhookResponse>;
 
 fn unknown(why: String) -> WebhookResponse {
     WebhookResponse::new(Outcome::Unknown, Some(why))
+}
+
+fn status_failed(why: String) -> WebhookResponse {
+    WebhookResponse::new(Outcome::Unavailable, Some(why))
 }
 
 impl ReportedReversal {
@@ -51,7 +55,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 Err(unknown(format!("notified as {words}, but GET Status reports it as paid")))
             }
             (Some(Ok(status)), _) => self.reverse_if_ended(words, notification, Some(status), deadline).await,
-            (Some(Err(why)), _) => Err(WebhookResponse::new(Outcome::Unavailable, Some(why))),
+            (Some(Err(why)), _) => Err(status_failed(why)),
         }
     }
 
@@ -66,13 +70,14 @@ impl<N: LedgerNode> WebhookServer<N> {
         if self.find_payment(names, deadline).await.map_err(unavailable)?.is_none_or(|payment| payment.name != names[0]) {
             return Ok(WebhookResponse::new(Outcome::Ignored, None));
         }
-        match self.current_status(notification, &mut deadline).await.and_then(Result::ok) {
+        match self.current_status(notification, &mut deadline).await.transpose().map_err(status_failed)? {
             Some(ChargeStatus::Paid(_)) => Ok(WebhookResponse::new(Outcome::Ignored, None)),
             status => self.reverse_if_ended(words, notification, status, deadline).await,
         }
     }
 
-    /// Reverses a recorded payment that Midtrans has since cancelled or denied.
+    /// Reverses a recorded payment if Midtrans has cancelled or denied the transaction that paid
+    /// it.
     async fn reverse_if_ended(
         &self,
         words: &str,
@@ -80,12 +85,17 @@ impl<N: LedgerNode> WebhookServer<N> {
         status: Option<ChargeStatus>,
         deadline: Instant,
     ) -> Handled {
-        let Some(ChargeStatus::Ended(_, Some(returned))) = status.filter(|_| self.has_level_one()) else {
+        let Some(ChargeStatus::Ended(_, Some(transaction))) = status.filter(|_| self.has_level_one()) else {
             return Ok(reversed(words));
         };
         match self.find_payment(notification.about.payment.as_slice(), deadline).await.map_err(unavailable)? {
-            Some(payment) => Ok(self.record(vec![returned.of(None).command(payment.name)], deadline).await),
-            None => Ok(reversed(words)),
+            Some(payment) if payment.aliases.contains(&transaction) => {
+                let whole = Returned { kind: ReversalKind::Refund, total: None }.of(None);
+                Ok(self.record(vec![whole.command(payment.name)], deadline).await)
+            }
+            // Another transaction paid it.
+            Some(payment) if !payment.aliases.is_empty() => Ok(WebhookResponse::new(Outcome::Ignored, None)),
+            _ => Ok(reversed(words)),
         }
     }
 
@@ -119,12 +129,15 @@ impl<N: LedgerNode> WebhookServer<N> {
         let (reverse, details) = (reversal.command(payment.clone()), self.trusted_details(notification, confirmed));
         let commands = match self.find_payment(std::slice::from_ref(&payment), deadline).await.map_err(unavailable)? {
             Some(recorded)
-                if details.exclusive_id.is_some_and(|id| !recorded.aliases.is_empty() && !recorded.aliases.contains(&id)) =>
+                if details
+                    .exclusive_id
+                    .as_ref()
+                    .is_some_and(|id| !recorded.aliases.is_empty() && !recorded.aliases.contains(id)) =>
             {
                 return Err(unknown(format!("{words}, but for another transaction than the recorded one")));
             }
             // A clerk's wrong entry must be corrected first, which a reversal would rule out.
-            Some(recorded) if recorded.order != order || recorded.amount != amount => {
+            Some(recorded) if recorded.order != order || ![amount, amount.minus(details.fee)].contains(&recorded.amount) => {
                 let why = format!("{words}, but the payment is recorded with another order or amount");
                 return Err(WebhookResponse::new(Outcome::Conflict, Some(why)));
             }
@@ -132,7 +145,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             // The status check stops a late notification, and the order stays payable.
             None if confirmed.is_some() && reversal.amount == ReversedAmount::Whole => return Ok(reversed(words)),
             None => {
-                vec![Command::record_payment(payment, order, amount, self.trusted_details(notification, confirmed)), reverse]
+                vec![self.with_details(Command::RecordPayment { payment, order, amount }, details, deadline).await?, reverse]
             }
         };
         Ok(self.record(commands, deadline).await)

@@ -95,5 +95,10 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
         ["received_idr", "kept_idr", "refund_due_idr", "reversed_idr", "fees_idr", "lost_idr"].map(sum),
         [40_282, 5_141, 20_141, 15_000, 282, 4_859]
     );
+
+    run("payment reverse bank/p-2 --kind refund --reference notified --yes");
+    std::fs::write(cluster.path("payouts.csv"), "payment,amount,reference\nbank/p-2,20141,rfd-1\n").unwrap();
+    let settle = format!("refund settle --file {}", cluster.path("payouts.csv").display());
+    assert_eq!([exit_code(&settle), exit_code(&format!("{settle} --at-gateway"))], [12, 0]);
     assert_eq!(run("check invariants")["violations"], json!([]));
 }

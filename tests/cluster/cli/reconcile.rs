@@ -159,10 +159,13 @@ fn xendit_row_is_recorded_so_that_its_notification_is_a_repeat() {
         (ACCOUNT_PAYMENT, "BNI", &account, 24_000),
         (&format!("{UUID}2"), "ID_DANA", &old_wallet, 20_000),
     ]
-    .map(|(id, channel, order, idr)| format!("{id},{channel},PAYMENT,TRANSACTION,{order},{idr},CREDIT,2024-09-02T03:15:09Z\n"));
-    let history = "Product ID,Payment Channel,Transaction Type,Line Type,Reference,Amount,Debit or Credit,Created Date ISO\n"
-        .to_owned()
-        + &rows.concat();
+    .map(|(id, channel, order, idr)| {
+        format!("{id},{channel},PAYMENT,TRANSACTION,{order},{idr},CREDIT,2024-09-02T03:15:09Z,\n")
+    });
+    let history =
+        "Product ID,Payment Channel,Transaction Type,Line Type,Reference,Amount,Debit or Credit,Created Date ISO,Invoice ID\n"
+            .to_owned()
+            + &rows.concat();
     assert_eq!(
         counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes --fee-max-idr 4000")),
         (0, vec![0, 3, 0, 0, 0])

@@ -15,7 +15,7 @@ use reqwest::{Certificate, Client, ClientBuilder, StatusCode, redirect};
 use tokio::time::{Instant, timeout_at};
 
 use super::Charge;
-use super::status::{AskedBy, ChargeStatus, parse_status};
+use super::status::{AskedBy, ChargeStatus, is_of_another_attempt, parse_status};
 use crate::domain::PaymentId;
 use crate::limits::{MIDTRANS_IDLE_TIMEOUT, MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 use crate::transport::gateways::Secret;
@@ -56,7 +56,7 @@ impl StatusClient {
     }
 
     /// Asks by the merchant's id, and then by the transaction's: Midtrans finds DANA and BI-SNAP
-    /// charges only by that.
+    /// charges only by that, and by the merchant's id may find an earlier attempt instead.
     ///
     /// # Errors
     /// The status is unknown: retry later.
@@ -66,25 +66,25 @@ impl StatusClient {
         server_keys: &[Secret],
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
-        let by_order = self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
+        let (by_order, is_other) = self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
         // An id of dots would change the path of the URL.
         let transaction =
             charge.transaction_id.as_deref().filter(|id| !id.starts_with('.')).and_then(|id| PaymentId::new(id).ok());
-        match (by_order, transaction) {
-            (ChargeStatus::NotFound, Some(id)) => self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await,
-            (status, _) => Ok(status),
-        }
+        let is_open = by_order == ChargeStatus::NotFound || (is_other && !matches!(by_order, ChargeStatus::Paid(_)));
+        let Some(id) = transaction.filter(|_| is_open) else { return Ok(by_order) };
+        Ok(self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await?.0)
     }
 
     /// Tries each server key until Midtrans finds the charge. During a key rotation Midtrans may
-    /// accept only one key, and the keys may belong to different merchant accounts.
+    /// accept only one key, and the keys may belong to different merchant accounts. Also returns
+    /// whether the response is about another attempt than the notification.
     async fn query_by(
         &self,
         charge: &Charge,
         asked: &AskedBy,
         server_keys: &[Secret],
         deadline: Instant,
-    ) -> Result<ChargeStatus, String> {
+    ) -> Result<(ChargeStatus, bool), String> {
         let id = match asked {
             AskedBy::Order => &charge.order_id,
             AskedBy::Transaction(id) => id.as_str(),
@@ -94,16 +94,16 @@ impl StatusClient {
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(id, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
-                Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => {
-                    parse_status(charge, asked, &body).map_err(|why| unknown(&why))?
-                }
+                Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => parse_status(charge, asked, &body)
+                    .map_err(|why| unknown(&why))?
+                    .map(|status| (status, is_of_another_attempt(charge, &body))),
                 Ok(Ok((status, _))) => return Err(unknown(&status)),
                 Ok(Err(error)) => return Err(unknown(&error)),
                 Err(_) => return Err(unknown(&format_args!("no response within {MIDTRANS_STATUS_TIMEOUT:?}"))),
             };
             match now {
                 None => {}
-                Some(ChargeStatus::NotFound) => told = Ok(ChargeStatus::NotFound),
+                Some(not_found @ (ChargeStatus::NotFound, _)) => told = Ok(not_found),
                 Some(now) => return Ok(now),
             }
         }

@@ -117,12 +117,15 @@ impl Status {
 
     /// The kind and total of a refund or chargeback. `None` for another status, and for a partial
     /// one without an amount.
-    fn returned(&self) -> Option<Returned> {
+    fn returned(&self, gross: Option<Rupiah>) -> Option<Returned> {
         let part = self.transaction_status.strip_prefix("partial_");
         let kind = [ReversalKind::Refund, ReversalKind::Chargeback]
             .into_iter()
             .find(|kind| kind.name() == part.unwrap_or(&self.transaction_status))?;
-        let total = if part.is_some() { Some(rupiah(self.refund_amount.as_ref()?)?) } else { None };
+        let stated = self.refund_amount.as_ref().and_then(rupiah);
+        // A chargeback after a refund can take the total above what was paid.
+        let total =
+            if part.is_some() { Some(stated?) } else { stated.filter(|total| gross.is_some_and(|gross| *total > gross)) };
         Some(Returned { kind, total })
     }
 
@@ -183,7 +186,7 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
         PaymentDetails { fee: amount.and_then(|gross| status.fee(gross)).unwrap_or_default(), ..PaymentDetails::default() };
     // Only a charge that was paid is signed with 200.
     let is_reversed = matches!(told, ReportedStatus::Reversed(_)) && signed.status_code == "200";
-    let reversal = status.returned().filter(|_| is_reversed).map(|returned| returned.of(about.payment.clone()));
+    let reversal = status.returned(amount).filter(|_| is_reversed).map(|returned| returned.of(about.payment.clone()));
     let transaction_id = status.transaction().map(str::to_owned);
     let (extends, is_ambiguous) = (parse_extended_order(&signed.order_id), has_another_split(&signed));
     let charge = Charge { order_id: signed.order_id, amount, transaction_id, is_ambiguous };

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::{Charge, Meaning, Returned, Status, amount_of, interpret};
-use crate::domain::{PaymentId, ReversalKind, Rupiah};
+use crate::domain::{PaymentId, Rupiah};
 use crate::transport::gateways::ReportedStatus;
 use crate::transport::gateways::fields::{check_currency, read_json};
 
@@ -12,9 +12,9 @@ use crate::transport::gateways::fields::{check_currency, read_json};
 pub(in crate::transport::gateways) enum ChargeStatus {
     /// It was paid. Some or all of the money may have gone back since.
     Paid(Confirmed),
-    /// It has ended, but not by a refund or chargeback. The text is Midtrans' status. The reversal
-    /// is set if it was cancelled or denied, which can also happen to a paid charge.
-    Ended(String, Option<Returned>),
+    /// It has ended, but not by a refund or chargeback. The text is Midtrans' status. The id is
+    /// that of a transaction that was cancelled or denied, which can also happen to a paid one.
+    Ended(String, Option<PaymentId>),
     /// Not paid, or not with this amount. The text is Midtrans' status.
     NotPaid(String),
     /// The merchant that owns the key has no such charge.
@@ -26,9 +26,11 @@ pub(in crate::transport::gateways) struct Confirmed {
     pub(in crate::transport::gateways) amount: Rupiah,
     pub(in crate::transport::gateways) fee: Option<Rupiah>,
     pub(in crate::transport::gateways) returned: Option<Returned>,
-    /// Set if only the notification's unsigned `transaction_id` links the response to the charge.
-    /// That transaction must confirm no other payment.
-    pub(in crate::transport::gateways) sole_link: Option<PaymentId>,
+    /// Midtrans' id of the attempt that paid.
+    pub(in crate::transport::gateways) transaction: Option<PaymentId>,
+    /// Only the notification's unsigned `transaction_id` links the response to the charge. That
+    /// transaction must confirm no other payment.
+    pub(in crate::transport::gateways) is_sole_link: bool,
 }
 
 /// The id by which Midtrans was asked.
@@ -36,6 +38,15 @@ pub(in crate::transport::gateways) struct Confirmed {
 pub(super) enum AskedBy {
     Order,
     Transaction(PaymentId),
+}
+
+/// Whether a response is about another attempt than the notification of `charge`.
+pub(super) fn is_of_another_attempt(charge: &Charge, body: &[u8]) -> bool {
+    let current = read_json::<StatusResponse>(body).ok();
+    current
+        .as_ref()
+        .and_then(|current| current.status.transaction())
+        .is_some_and(|id| charge.transaction_id.as_deref() != Some(id))
 }
 
 #[derive(Deserialize)]
@@ -78,7 +89,8 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
     if !is_ours && *asked != AskedBy::Order {
         return Ok(Some(ChargeStatus::NotFound));
     }
-    let returned = status.returned();
+    let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let (returned, transaction) = (status.returned(amount), status.transaction().and_then(|id| PaymentId::new(id).ok()));
     match interpret(&current.status_code, status) {
         Meaning::Paid => {}
         Meaning::Other(ReportedStatus::Reversed(_)) if returned.is_some() => {}
@@ -86,12 +98,8 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
             return Ok(Some(ChargeStatus::NotPaid(format!("{words} and no refund_amount"))));
         }
         Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => {
-            let may_reverse =
-                current.order_id == charge.order_id && ["cancel", "deny"].contains(&status.transaction_status.as_str());
-            return Ok(Some(ChargeStatus::Ended(
-                words,
-                may_reverse.then_some(Returned { kind: ReversalKind::Refund, total: None }),
-            )));
+            let may_reverse = ["cancel", "deny"].contains(&status.transaction_status.as_str());
+            return Ok(Some(ChargeStatus::Ended(words, transaction.filter(|_| may_reverse))));
         }
         Meaning::Other(ReportedStatus::Unknown(words)) => return Ok(Some(ChargeStatus::NotPaid(words))),
         Meaning::Other(_) => return Ok(Some(ChargeStatus::NotPaid(status.transaction_status.clone()))),
@@ -99,15 +107,11 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
     if !is_ours {
         return Err("the response describes a different charge".to_owned());
     }
-    let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
     let Some(amount) = amount.filter(|amount| charge.amount.is_none_or(|signed| signed == *amount)) else {
         return Ok(Some(ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))));
     };
-    let sole_link = match asked {
-        AskedBy::Transaction(id) if current.order_id != charge.order_id => Some(id.clone()),
-        _ => None,
-    };
-    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: status.fee(amount), returned, sole_link })))
+    let is_sole_link = *asked != AskedBy::Order && current.order_id != charge.order_id;
+    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: status.fee(amount), returned, transaction, is_sole_link })))
 }
 
 #[cfg(test)]
@@ -115,6 +119,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::domain::ReversalKind;
 
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 
@@ -135,8 +140,9 @@ mod tests {
         parse_status(&charge, asked, body.to_string().as_bytes())
     }
 
-    fn paid(returned: Option<Returned>, sole_link: Option<PaymentId>) -> Result<Option<ChargeStatus>, String> {
-        Ok(Some(ChargeStatus::Paid(Confirmed { amount: Rupiah::from_idr(20_000), fee: None, returned, sole_link })))
+    fn paid(returned: Option<Returned>, transaction: &str, is_sole_link: bool) -> Result<Option<ChargeStatus>, String> {
+        let (amount, transaction) = (Rupiah::from_idr(20_000), PaymentId::new(transaction).ok());
+        Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee: None, returned, transaction, is_sole_link })))
     }
 
     #[test]
@@ -145,12 +151,14 @@ mod tests {
             |order_id, status_code, gross_amount, told| status(&AskedBy::Order, order_id, status_code, gross_amount, told);
         let whole = Some(Returned { kind: ReversalKind::Refund, total: None });
         for told in ["capture", "settlement"] {
-            assert_eq!(answer(ORDER, "200", "20000.00", told), paid(None, None));
+            assert_eq!(answer(ORDER, "200", "20000.00", told), paid(None, "T2", false));
         }
-        assert_eq!(answer(ORDER, "200", "20000.00", "refund"), paid(whole, None));
-        for (told, reversal) in [("cancel", whole), ("deny", whole), ("expire", None)] {
+        assert_eq!(answer(ORDER, "200", "20000.00", "refund"), paid(whole, "T2", false));
+        for (told, reversal) in [("cancel", true), ("deny", true), ("expire", false)] {
             let ended = answer(ORDER, "202", "20000.00", told);
-            assert!(matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(told) && it == reversal));
+            assert!(
+                matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(told) && it.is_some() == reversal)
+            );
         }
         assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));
         assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(ChargeStatus::NotPaid(_)))));
@@ -168,8 +176,8 @@ mod tests {
     fn transaction_of_another_order_confirms_nothing() {
         let id = PaymentId::new("T1").unwrap();
         let answer = |order_id| status(&AskedBy::Transaction(id.clone()), order_id, "200", "20000.00", "settlement");
-        assert_eq!(answer(ORDER), paid(None, None));
-        assert_eq!(answer("T1"), paid(None, Some(id.clone())));
+        assert_eq!(answer(ORDER), paid(None, "T1", false));
+        assert_eq!(answer("T1"), paid(None, "T1", true));
         assert_eq!(answer("another"), Ok(Some(ChargeStatus::NotFound)));
     }
 }

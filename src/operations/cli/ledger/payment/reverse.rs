@@ -51,7 +51,7 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
         let payment = fetch(global, args.payment.name()).await?;
         let earlier: i64 = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
         let [paid, earlier, now] =
-            [payment.amount_idr, earlier, args.amount_idr.unwrap_or(payment.amount_idr - earlier)].map(rupiah);
+            [payment.amount_idr, earlier, args.amount_idr.unwrap_or((payment.amount_idr - earlier).max(0))].map(rupiah);
         let order = payment.order_id;
         confirm(
             &format!(

@@ -67,7 +67,7 @@ pub(super) struct Entry {
 /// Returns the key of a payment id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
 pub(super) fn key_of(source: Source, id: &str) -> String {
     let is_prefix =
-        |prefix: &str| source == Source::Xendit && prefix.len() <= 4 && prefix.bytes().all(|byte| byte.is_ascii_lowercase());
+        |prefix: &str| source == Source::Xendit && prefix.len() <= 5 && prefix.bytes().all(|byte| byte.is_ascii_lowercase());
     let id = id.split_once(['_', '-']).filter(|(prefix, _)| is_prefix(prefix)).map_or(id, |(_, rest)| rest);
     blake3::hash(id.as_bytes()).to_hex()[..32].to_owned()
 }
@@ -146,7 +146,8 @@ impl Statement {
 fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Result<Vec<String>, String> {
     let uuid = product_id.get(product_id.len().saturating_sub(36)..).and_then(|tail| OrderId::parse(tail).ok());
     let is_hex = product_id.len() == 24 && product_id.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex) {
+    // Without that column, the row may be an invoice's, whose notification has another id.
+    if !table.has(INVOICE_ID) || PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex) {
         return Ok(Vec::new());
     }
     // The first API of two wallets has no id of its own, so the ledger names its payments so.

@@ -26,7 +26,7 @@ use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{
     ListPaymentsRequest, ListRefundsDueRequest, PaymentState, SettleRefundRequest, SettleRefundResponse,
 };
-use crate::proto::v1::{PaymentName, Refund};
+use crate::proto::v1::{PaymentName, Refund, ReversalKind};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RefundCommand {
@@ -75,6 +75,10 @@ pub(crate) struct SettleArgs {
     /// and optionally status
     #[arg(long, value_name = "FILE", conflicts_with_all = ["payment", "amount_idr", "reference"])]
     file: Option<PathBuf>,
+    /// The file lists refunds that were made at the gateway, so a row is no second payout if the
+    /// gateway's notification has already settled its refund
+    #[arg(long, requires = "file")]
+    at_gateway: bool,
 }
 
 const COLUMNS: [&str; 5] = ["payment", "order_id", "amount_idr", "due_at_ms", "reason"];
@@ -82,7 +86,7 @@ const COLUMNS: [&str; 5] = ["payment", "order_id", "amount_idr", "due_at_ms", "r
 pub(crate) async fn run(global: &Global, command: RefundCommand) -> Result<(), Failure> {
     match command {
         RefundCommand::List(args) => list(global, args).await,
-        RefundCommand::Settle(SettleArgs { file: Some(file), .. }) => settle_file(global, &file).await,
+        RefundCommand::Settle(SettleArgs { file: Some(file), at_gateway, .. }) => settle_file(global, &file, at_gateway).await,
         RefundCommand::Settle(args) => settle(global, args).await,
     }
 }
@@ -159,8 +163,17 @@ async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Returns whether a refund of this amount at the gateway has settled the payment's refund.
+async fn is_reversed(global: &Global, payout: &SettleRefundRequest) -> Result<bool, Failure> {
+    let paid = super::payment::fetch(global, (payout.gateway.clone(), payout.payment_id.clone())).await?;
+    Ok(paid
+        .reversals
+        .iter()
+        .any(|it| it.settles_refund && it.kind() == ReversalKind::Refund && it.amount_idr == payout.amount_idr))
+}
+
 /// Goes on after a row that the ledger refuses, and stops when the cluster does not answer.
-async fn settle_file(global: &Global, file: &Path) -> Result<(), Failure> {
+async fn settle_file(global: &Global, file: &Path, is_at_gateway: bool) -> Result<(), Failure> {
     let payouts = payouts::read(file)?;
     let attempt = async |payout: &Payout| OptionFuture::from(payout.is_paid.then(|| send(global, &payout.request))).await;
     let mut results = stream::iter(&payouts).map(attempt).buffered(ROWS_IN_FLIGHT).zip(stream::iter(&payouts));
@@ -172,6 +185,11 @@ async fn settle_file(global: &Global, file: &Path) -> Result<(), Failure> {
             Some(Ok(_)) => {
                 (settled, sum) = (settled + 1, sum.saturating_add(payout.request.amount_idr));
                 ("settled", None)
+            }
+            Some(Err(failure))
+                if is_at_gateway && failure.code == Code::Failed && is_reversed(global, &payout.request).await? =>
+            {
+                ("already_settled", None)
             }
             Some(Err(failure)) if matches!(failure.code, Code::Failed | Code::NotFound) => {
                 refused += 1;
