@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use prost::Message;
 
 /// Files of `proto/`; each folder generates one module of `src/proto.rs`.
-const FILES: [&str; 9] = [
+const FILES: [&str; 10] = [
     "stampede/v1/issuance.proto",
     "stampede/admin/v1/admin.proto",
     "stampede/admin/v1/backup.proto",
+    "stampede/admin/v1/drill_ledger.proto",
     "stampede/admin/v1/keys.proto",
     "stampede/admin/v1/payments.proto",
     "stampede/admin/v1/support.proto",

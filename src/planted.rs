@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = Bug::RestoreSkipsSerialRule as u8;
+pub const LAST: u8 = Bug::ForgetUncachedPayments as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,6 +47,8 @@ pub enum Bug {
     LeadWithStalledDisk = 16,
     /// Announces the gaps of a restore, but does not make them.
     RestoreSkipsSerialRule = 17,
+    /// Takes a payment for new once it has left the in-memory cache.
+    ForgetUncachedPayments = 18,
 }
 
 impl Bug {

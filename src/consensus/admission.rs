@@ -100,12 +100,13 @@ pub(super) fn is_new_work(commands: &[Command]) -> bool {
 }
 
 fn places_order(command: &Command) -> bool {
-    matches!(command.action(), Command::PlaceOrder { .. })
+    matches!(command.in_ledger().1, Command::PlaceOrder { .. })
 }
 
 fn is_confirmation(command: &Command) -> bool {
     match command {
         Command::Attributed(attributed) => is_confirmation(&attributed.1),
+        Command::Drill(drill) => is_confirmation(&drill.1),
         Command::RecordPayment { .. }
         | Command::RecordDetailedPayment { .. }
         | Command::ReversePayment { .. }

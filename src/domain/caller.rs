@@ -24,11 +24,13 @@ pub enum Role {
     /// Runs the cluster.
     Operator,
     Admin,
+    /// Uses drill ledgers, and never the real one.
+    Drill,
 }
 
 impl Role {
-    pub const ALL: [Self; 7] =
-        [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin];
+    pub const ALL: [Self; 8] =
+        [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin, Self::Drill];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -40,6 +42,7 @@ impl Role {
             Self::Auditor => "auditor",
             Self::Operator => "operator",
             Self::Admin => "admin",
+            Self::Drill => "drill",
         }
     }
 
@@ -153,7 +156,8 @@ impl Caller {
             (Role::Portal, Some(prefix)) => account.as_str().starts_with(prefix),
             // A name has no dot, so two portals never share an account.
             (Role::Portal, None) => account.as_str().split_once('.').is_some_and(|(portal, _)| portal == self.name()),
-            (Role::Clerk | Role::Auditor | Role::Admin, _) => true,
+            // A drill's calls only ever reach a drill ledger.
+            (Role::Clerk | Role::Auditor | Role::Admin | Role::Drill, _) => true,
             (Role::Gateway | Role::Verifier | Role::Operator, _) => false,
         }
     }
@@ -161,7 +165,7 @@ impl Caller {
     /// Whether the caller gets printed codes.
     #[must_use]
     pub const fn sees_codes(&self) -> bool {
-        matches!(self.role, Role::Portal | Role::Clerk | Role::Admin)
+        matches!(self.role, Role::Portal | Role::Clerk | Role::Admin | Role::Drill)
     }
 
     /// Whether the role allows the command, as far as the command itself shows. The ledger also
@@ -183,6 +187,7 @@ impl Caller {
             | (Role::Clerk, Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. })
             | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
             | (Role::Operator, Command::OpenSeries(_))
+            | (Role::Drill, Command::Drill(_))
             | (Role::Admin, _) => true,
             _ => false,
         }

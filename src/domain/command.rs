@@ -1,6 +1,7 @@
 //! Ledger commands. Every command is idempotent by its natural id.
 
 use super::caller::Caller;
+use super::drill::DrillId;
 use super::level::FeatureLevel;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
 use super::payment::{CorrectionReason, PaymentDetails, ReversalKind, ReversedAmount};
@@ -88,6 +89,8 @@ pub enum Command {
     VoidForSellerFault {
         order: OrderId,
     },
+    /// A command for a drill's ledger. Build it with [`Self::in_drill`].
+    Drill(Box<(DrillId, Self)>),
 }
 
 impl Command {
@@ -98,6 +101,26 @@ impl Command {
             return Self::RecordPayment { payment, order, amount };
         }
         Self::RecordDetailedPayment { payment, order, amount, details: Box::new(details) }
+    }
+
+    /// Directs the command to a drill's ledger, or leaves it for the real one.
+    #[must_use]
+    pub fn in_drill(self, drill: Option<DrillId>) -> Self {
+        match (self, drill) {
+            (command, None) => command,
+            (Self::Attributed(attributed), _) => attributed.1.in_drill(drill).given_by(attributed.0),
+            (command, Some(drill)) => Self::Drill(Box::new((drill, command))),
+        }
+    }
+
+    /// The drill whose ledger the command is for, if any, and the command without that or its
+    /// caller.
+    #[must_use]
+    pub fn in_ledger(&self) -> (Option<DrillId>, &Self) {
+        match self.action() {
+            Self::Drill(drill) => (Some(drill.0), &drill.1),
+            action => (None, action),
+        }
     }
 
     /// Names the caller of the command.
@@ -127,6 +150,7 @@ impl Command {
             | Self::SkipSerials { .. }
             | Self::RotateSerialKey { .. }
             | Self::Attributed(_)
+            | Self::Drill(_)
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
             | Self::CorrectEntry { .. }

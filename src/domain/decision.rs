@@ -1,5 +1,6 @@
 //! Result of a command: the reply, and the changes to the ledger.
 
+use super::drill::DrillId;
 use super::names::{LedgerTime, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
 use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
@@ -23,6 +24,21 @@ pub enum Change {
     /// Only a correction removes a payment or a refund.
     PaymentRemoved(PaymentName),
     RefundRemoved(PaymentName),
+    /// A change of a drill's ledger.
+    Drill(Box<(DrillId, Self)>),
+}
+
+impl Change {
+    #[must_use]
+    pub fn in_drill(self, drill: DrillId) -> Self {
+        Self::Drill(Box::new((drill, self)))
+    }
+
+    /// The drill whose ledger it changes, if any, and the change within that ledger.
+    #[must_use]
+    pub fn in_ledger(&self) -> (Option<DrillId>, &Self) {
+        if let Self::Drill(drill) = self { (Some(drill.0), &drill.1) } else { (None, self) }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,7 +13,7 @@ impl FeatureLevel {
     /// The first release, which knows no levels. Every log starts here.
     pub const BASE: Self = Self(0);
     /// Holds the level itself in the log and the ledger. Has restores, callers, key rotation, fees,
-    /// payment aliases, reversals and corrections.
+    /// payment aliases, reversals, corrections and drill ledgers.
     pub const ONE: Self = Self(1);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::ONE;

@@ -51,6 +51,7 @@ pub mod caller;
 pub mod command;
 pub mod commands;
 pub mod decision;
+pub mod drill;
 pub mod invariants;
 pub mod ledger;
 pub mod level;
@@ -70,6 +71,7 @@ pub use caller::{Caller, Credential, Role};
 pub use command::Command;
 pub use commands::{apply, apply_at_level, clamp_time};
 pub use decision::{Change, Decision, Outcome, Refusal, Reply};
+pub use drill::DrillId;
 pub use ledger::{LedgerView, MemoryLedger, Overlay};
 pub use level::{FeatureLevel, LevelTooLow};
 pub use names::{

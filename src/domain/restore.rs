@@ -26,8 +26,11 @@ pub struct Discarded {
 }
 
 impl Discarded {
-    /// Takes note of a command that was executed with `outcome`.
+    /// Takes note of a command that was executed with `outcome`. Test stamps need no gap.
     pub fn note(&mut self, command: &Command, outcome: &Outcome) {
+        if command.in_ledger().0.is_some() {
+            return;
+        }
         self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
         let (series, next) = match (command.action(), outcome) {
             (Command::OpenSeries(terms), Outcome::SeriesOpened) => {

@@ -92,3 +92,6 @@ pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
 pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 128 MiB each, this is far more than any ledger needs.
 pub const SNAPSHOT_FILES_MAX: usize = 10_000;
+/// Drill ledgers whose series and newest records the ledger thread keeps in memory: the running
+/// drill, and the earlier ones whose requests it retries.
+pub const RESIDENT_DRILLS_MAX: usize = 4;

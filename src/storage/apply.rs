@@ -127,7 +127,7 @@ fn apply_batch<V: LedgerView>(
 /// Returns the order that `change` expires, if any. No client receives a reply for an expiry, so
 /// the audit record lists these orders.
 fn expired_order(change: &Change) -> Option<OrderId> {
-    match change {
+    match change.in_ledger().1 {
         Change::Order(order) if matches!(order.state, OrderState::Expired { .. }) => Some(order.id),
         _ => None,
     }
@@ -135,5 +135,5 @@ fn expired_order(change: &Change) -> Option<OrderId> {
 
 /// All-zero totals belong to an empty ledger and were never written.
 fn is_stored(before: &Change) -> bool {
-    !matches!(before, Change::Totals(totals) if *totals == domain::Totals::default())
+    !matches!(before.in_ledger().1, Change::Totals(totals) if *totals == domain::Totals::default())
 }

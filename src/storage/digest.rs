@@ -1,7 +1,7 @@
 //! State digest: an incrementally maintained hash of the ledger's contents.
 //!
 //! The digest is the sum, in four wrapping 64-bit lanes, of the BLAKE3 hash of every record in the
-//! totals, series, orders, payments, refunds, stampings, policies and corrections tables. Each hash
+//! totals, series, orders, payments, refunds, stampings, policies and corrections tables, of the real ledger and of each drill. Each hash
 //! covers the stored key, which starts with the table's tag, and the stored value. The audit trail
 //! counts as one record: its head, which commits to all the others.
 //!
@@ -49,6 +49,10 @@ impl EncodedRecord {
             Change::Totals(totals) => Self { key: keys::TOTALS.to_vec(), value: encode_totals(totals) },
             Change::Correction(correction) => {
                 Self { key: keys::correction(correction.entry), value: encode_correction(correction) }
+            }
+            Change::Drill(drill) => {
+                let Self { key, value } = Self::of(&drill.1);
+                Self { key: keys::in_ledger(Some(drill.0), key), value }
             }
             Change::PaymentRemoved(name) => Self { key: keys::payment(name), value: Vec::new() },
             Change::RefundRemoved(name) => Self { key: keys::refund(name), value: Vec::new() },

@@ -26,11 +26,15 @@
 //!         0c log index(8)               AuditRecord
 //!         0d log index(8) offset(4)     CorrectionRecord
 //!         0e gateway 2f alias           payment id: index of payment aliases
+//!         0f drill id(8) key            a record or index entry of a drill's ledger
+//!         10 drill id(8)                empty: index of drills that have unpaid orders
 //! ```
 
 use super::StorageError;
 use super::codec::corrupt;
-use crate::domain::{DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use crate::domain::{
+    DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+};
 
 pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";
@@ -38,6 +42,7 @@ pub const LOG_PURGED: &[u8] = b"\x00purged";
 
 /// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
 /// and `Audit` through its head. The other tables, except `Meta`, are indexes derived from those.
+/// `Drills` has the same tables for each drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -56,6 +61,8 @@ pub enum Table {
     Audit = 12,
     Corrections = 13,
     Aliases = 14,
+    Drills = 15,
+    UnpaidDrills = 16,
 }
 
 impl Table {
@@ -92,6 +99,32 @@ fn tagged(table: Table, parts: &[&[u8]]) -> Vec<u8> {
     key.push(table as u8);
     parts.iter().for_each(|part| key.extend_from_slice(part));
     key
+}
+
+/// The bytes before the keys of a drill's ledger.
+pub const DRILL_PREFIX_BYTES: usize = 9;
+
+/// Moves a key to a drill's ledger, or leaves it in the real one.
+#[must_use]
+pub fn in_ledger(drill: Option<DrillId>, key: Vec<u8>) -> Vec<u8> {
+    match drill {
+        Some(drill) => tagged(Table::Drills, &[&drill.get().to_be_bytes(), &key]),
+        None => key,
+    }
+}
+
+#[must_use]
+pub fn unpaid_drill(drill: DrillId) -> Vec<u8> {
+    tagged(Table::UnpaidDrills, &[&drill.get().to_be_bytes()])
+}
+
+/// Returns the drill that a key of `Drills` or `UnpaidDrills` begins with.
+///
+/// # Errors
+/// [`StorageError::Corrupt`] if it has none.
+pub fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
+    let id = key.get(1..).and_then(<[u8]>::first_chunk).and_then(|id| DrillId::new(u64::from_be_bytes(*id)));
+    id.ok_or_else(|| corrupt("drills", "a key names no drill"))
 }
 
 #[must_use]

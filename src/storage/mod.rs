@@ -44,7 +44,7 @@ pub use ledger::{DueTotal, LedgerScan, Page, RefundsDue, RocksLedger, RocksView}
 pub use log::RocksLog;
 pub use stats::{DiskStats, StoreStats};
 
-use crate::domain::{Command, FeatureLevel, LedgerTime, LedgerView, Reply};
+use crate::domain::{Command, DrillId, FeatureLevel, LedgerTime, LedgerView, Reply};
 use crate::proto::storage::MemberNode;
 pub use crate::proto::storage::{AppliedMembership, LogPosition, Membership, Vote};
 
@@ -222,6 +222,14 @@ pub struct StateDigest(pub [u64; 4]);
 pub trait LedgerState: LedgerView<Error = StorageError> {
     /// The metadata that was written with this state's records.
     fn meta(&self) -> &LedgerMeta;
+
+    /// The same state, showing the records of a drill, or `None` if the store has no drills.
+    fn of_drill(&self, _drill: DrillId) -> Option<Self>
+    where
+        Self: Sized,
+    {
+        None
+    }
 }
 
 /// The durable state machine. It is a trait so that the simulation can substitute its own.
@@ -262,6 +270,11 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// Returns whether any unpaid order can expire at `now`. After an error the ledger applies
     /// nothing more, as after a failed `apply`.
     fn has_expired(&self, now: LedgerTime) -> impl Future<Output = Result<bool, StorageError>> + Send;
+
+    /// Like [`Self::has_expired`]: returns the drills that have such an order.
+    fn drills_with_expired(&self, _now: LedgerTime) -> impl Future<Output = Result<Vec<DrillId>, StorageError>> + Send {
+        std::future::ready(Ok(Vec::new()))
+    }
 
     /// The digest after each of the most recently applied entries, oldest first.
     fn recent_digests(&self) -> Vec<(u64, StateDigest)>;

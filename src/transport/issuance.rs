@@ -15,7 +15,7 @@ use crate::consensus::{Consistency, StreamOrder};
 use crate::domain::ledger::payment_ids;
 use crate::domain::serial_code::{self, Forged};
 use crate::domain::{
-    Caller, DocumentDigest, LedgerView, Payment, PaymentName, Role, SeriesCode, StampNumber, restore, serial_keys,
+    Caller, DocumentDigest, LedgerView, Payment, PaymentName, Role, SeriesCode, StampNumber, drill, restore, serial_keys,
 };
 use crate::limits;
 use crate::proto::v1;
@@ -295,6 +295,9 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let response = match verdicts.find(|verdict| *verdict != Err(Forged::NotOurs)) {
                     Some(Ok(stamp)) => self.serial_status(&request.code, stamp, document, &rights, consistency, within).await?,
                     Some(Err(_)) => forged(),
+                    None if serial_code::verify(&drill::SERIAL_KEY, &request.code).is_ok() => {
+                        v1::VerifySerialResponse { status: v1::SerialStatus::Test.into(), ..Default::default() }
+                    }
                     None => {
                         if let Some(Ok(series)) = request.code.get(..SERIES_CHARS).map(SeriesCode::new) {
                             self.handler.check_all_keys(series, until).await?;

@@ -10,8 +10,8 @@ use crate::consensus::admission::PriorityClass;
 use crate::consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError, Submitted, TokioRuntime,
 };
-use crate::domain::{Command, FeatureLevel, LedgerView};
-use crate::storage::{LedgerStore, LogStore, RocksLedger, RocksLog, StorageError};
+use crate::domain::{Command, DrillId, FeatureLevel, LedgerView};
+use crate::storage::{LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, StorageError};
 use crate::transport::peers::GrpcPeers;
 
 /// The node type used in production.
@@ -39,6 +39,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         consistency: Consistency,
         within: Duration,
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
+
+    /// Returns the records of a drill in the same state, or `None` if this node has no drills.
+    fn view_of_drill(_view: &Self::View, _drill: DrillId) -> Option<Self::View> {
+        None
+    }
 
     /// See [`Node::level`].
     fn level(&self) -> FeatureLevel {
@@ -85,6 +90,10 @@ where
 
     async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
         Self::read(self, consistency, within).await
+    }
+
+    fn view_of_drill(view: &S::View, drill: DrillId) -> Option<S::View> {
+        view.of_drill(drill)
     }
 
     fn level(&self) -> FeatureLevel {

@@ -5,7 +5,7 @@
 //! such as an unknown method or an oversized message, is not counted here.
 
 use std::future::Future;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
@@ -136,6 +136,7 @@ macro_rules! methods {
             pub stock_exhausted: Counter,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
+            of_drills: OnceLock<Arc<Self>>,
         }
 
         impl CallMetrics {
@@ -145,7 +146,14 @@ macro_rules! methods {
                     $( $( $field: Arc::new(MethodCalls::new($service, $method, $kind)), )* )*
                     stock_exhausted: Counter::default(),
                     client_connections_turned_away: Counter::default(),
+                    of_drills: OnceLock::new(),
                 })
+            }
+
+            /// The calls of drills are counted apart, so that the SLIs describe real customers.
+            #[must_use]
+            pub fn of_drills(&self) -> &Arc<Self> {
+                self.of_drills.get_or_init(Self::new)
             }
 
             #[must_use]
@@ -205,6 +213,9 @@ methods! {
         reverse_payment "ReversePayment" "unary";
         correct_entry "CorrectEntry" "unary";
         void_for_seller_fault "VoidForSellerFault" "unary";
+    }
+    "stampede.admin.v1.DrillLedgerService" {
+        get_webhook_secret "GetWebhookSecret" "unary";
     }
     "stampede.admin.v1.KeyService" {
         create_key "CreateKey" "unary";

@@ -26,6 +26,7 @@
 pub mod admin;
 mod admission;
 mod connection;
+pub mod drill_ledger;
 pub mod errors;
 pub mod gateways;
 pub mod handler;

@@ -20,6 +20,7 @@ use crate::limits;
 use crate::proto;
 use crate::proto::admin::admin_service_server::AdminServiceServer;
 use crate::proto::admin::backup_service_server::BackupServiceServer;
+use crate::proto::admin::drill_ledger_service_server::DrillLedgerServiceServer;
 use crate::proto::admin::key_service_server::KeyServiceServer;
 use crate::proto::admin::member_service_server::MemberServiceServer;
 use crate::proto::admin::payment_service_server::PaymentServiceServer;
@@ -32,6 +33,7 @@ use crate::transport::admission::load_shed::{self, LoadShed, NodeCallbacks};
 use crate::transport::connection::http2;
 use crate::transport::connection::listener::{Listener, connections, unlimited_connections};
 use crate::transport::connection::shutdown::stopped;
+use crate::transport::drill_ledger::{self, PerDrill};
 use crate::transport::handler::{Handler, OnStorageError};
 use crate::transport::issuance::Issuance;
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
@@ -91,9 +93,16 @@ pub async fn serve_client<N: LedgerNode>(
     signals: Signals,
 ) -> Result<(), ServeError> {
     let (limiter, callbacks) = (handler.limiter().clone(), NodeCallbacks::new(handler.node().clone()));
-    let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), signals.stop.clone()))
-        .max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let drill_callbacks = NodeCallbacks::new(handler.node().clone());
+    let stop = signals.stop.clone();
+    let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
+        IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()))
+            .max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
+    };
+    let (service, drill_calls) = (service_of(handler.clone(), &calls), calls.of_drills().clone());
+    let drills = PerDrill::new(move |drill| service_of(handler.of_ledger(Some(drill)), &drill_calls));
+    let drills = LoadShed::new(drills, limiter.clone(), calls.of_drills().clone(), drill_callbacks);
     let (metrics, listener) = (calls.clone(), listener.into());
     let access = listener.access.clone();
     let incoming = connections(listener, limits::CLIENT_CONNECTIONS_MAX, move || metrics.client_connections_turned_away.add(1));
@@ -105,9 +114,10 @@ pub async fn serve_client<N: LedgerNode>(
             Ok(revocable) => revocable,
             Err(failure) => return shedder.deny(failure, request),
         };
+        let call = |request| if drill_ledger::of(&request).is_some() { drills.call(request) } else { shedder.call(request) };
         match request.uri().path() {
-            SUBMIT_STREAM => Ok(shedder.call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
-            path if path.starts_with(load_shed::SERVICE) => shedder.call(request),
+            SUBMIT_STREAM => Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
+            path if path.starts_with(load_shed::SERVICE) => call(request),
             _ => Ok(others.clone().call(request).boxed()),
         }
     };
@@ -130,14 +140,22 @@ pub async fn serve_admin(
     let backups = BackupServiceServer::new(admin.backups()).max_decoding_message_size(limits::CALL_BYTES_MAX);
     let members = MemberServiceServer::new(admin.members()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
     let keys = KeyServiceServer::new(admin.keys()).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
-    let payments = PaymentServiceServer::new(admin.payments()).max_decoding_message_size(limits::CALL_BYTES_MAX);
-    let service = AdminServiceServer::new(admin).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let payments_of =
+        |admin: &Admin| PaymentServiceServer::new(admin.payments()).max_decoding_message_size(limits::CALL_BYTES_MAX);
+    let secrets_of = |admin: Admin| DrillLedgerServiceServer::new(admin).max_decoding_message_size(limits::CALL_BYTES_MAX);
+    let service_of = |admin| AdminServiceServer::new(admin).max_decoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX);
+    let [for_service, for_payments, for_secrets] = [(); 3].map(|()| admin.clone());
+    let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.of_drill(drill))))
+        .add_service(PerDrill::new(move |drill| payments_of(&for_payments.of_drill(drill))))
+        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.of_drill(drill))))
+        .add_service(support.clone());
+    let (payments, secrets, service) = (payments_of(&admin), secrets_of(admin.clone()), service_of(admin));
     let (health, others) = health_and_reflection(proto::OPERATOR_DESCRIPTORS)?;
     let routes = others.add_service(service).add_service(members).add_service(keys).add_service(payments);
-    let routes = routes.add_service(support).add_service(backups);
+    let routes = routes.add_service(secrets).add_service(support).add_service(backups);
     #[cfg(feature = "drill-controls")]
     let routes = routes.add_service(super::admin::drill::service());
-    let served = serve(listener.into(), public_settings(), routes, signals.stop.clone());
+    let served = serve(listener.into(), public_settings(), [routes, drills], signals.stop.clone());
     with_health_reporting(health, ADMIN, &signals, served).await
 }
 
@@ -156,7 +174,7 @@ pub async fn serve_peers(
     let service = PeerServiceServer::new(Peers::new(node, identity, calls, on_storage_error, stop.clone()))
         .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
-    serve(listener.into(), settings(), Routes::new(service), stop).await
+    serve(listener.into(), settings(), [Routes::new(service), Routes::default()], stop).await
 }
 
 fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, Routes), ServeError> {
@@ -173,8 +191,13 @@ fn health_and_reflection(descriptors: &'static [u8]) -> Result<(HealthReporter, 
     Ok((health, routes))
 }
 
-async fn serve(listener: Listener, server: Server, routes: Routes, stop: watch::Receiver<bool>) -> Result<(), ServeError> {
-    let guarded = Guarded(listener.access.clone(), routes.prepare());
+async fn serve(
+    listener: Listener,
+    server: Server,
+    [real, drills]: [Routes; 2],
+    stop: watch::Receiver<bool>,
+) -> Result<(), ServeError> {
+    let guarded = Guarded { access: listener.access.clone(), real: real.prepare(), drills: drills.prepare() };
     Ok(server.serve_with_incoming_shutdown(guarded, unlimited_connections(listener), stopped(stop)).await?)
 }
 

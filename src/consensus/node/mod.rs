@@ -277,14 +277,16 @@ where
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
         self.require_level_of(&commands, within).await?;
-        let called_at = TypeConfig::<RT>::now();
+        let (called_at, is_real) = (TypeConfig::<RT>::now(), commands.iter().all(|command| command.in_ledger().0.is_none()));
         #[cfg(feature = "planted-bugs")]
         let refunds =
             Bug::RefundOutsideLog.is_active().then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;
         #[cfg(feature = "planted-bugs")]
         let submitted = local_refund::override_replies(submitted, refunds.unwrap_or_default());
-        self.inner.metrics.answered(&submitted.replies, called_at.elapsed());
+        if is_real {
+            self.inner.metrics.answered(&submitted.replies, called_at.elapsed());
+        }
         Ok(submitted)
     }
 

@@ -8,6 +8,7 @@
 mod attributed;
 mod cancel_order;
 mod correct_entry;
+mod drill;
 mod expire_orders;
 mod open_series;
 mod paid_records;
@@ -87,6 +88,7 @@ pub fn apply_at_level<V: LedgerView>(
             Some(refusal) => Ok(Decision::refused(place, refusal)),
             None => apply_at_level(view, level, place, now, &attributed.1),
         },
+        Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
     }
 }

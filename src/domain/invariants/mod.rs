@@ -86,7 +86,7 @@ pub enum Violation {
     StampingChanged { order: OrderId, document: DocumentDigest, changed: &'static str },
 }
 
-/// Runs every single-state predicate. Empty if all hold.
+/// Runs every single-state predicate, on each drill ledger too. Empty if all hold.
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
     [
@@ -101,6 +101,7 @@ pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
         policy_versions_are_consecutive(ledger),
         stampings_are_consistent(ledger),
         totals_match_records(ledger),
+        ledger.all_drills().flat_map(|(_, drill)| violations(drill)).collect(),
     ]
     .concat()
 }

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::ops::Bound;
 
-use super::LedgerView;
+use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
+use crate::domain::drill::DrillId;
 use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use crate::domain::order::Order;
 use crate::domain::payment::{Correction, Payment};
@@ -26,6 +27,7 @@ pub struct MemoryLedger {
     totals: Option<Totals>,
     corrections: BTreeMap<Place, Correction>,
     aliases: BTreeMap<PaymentName, PaymentId>,
+    drills: BTreeMap<DrillId, Self>,
     /// Orders that wait for their payment.
     expiry: BTreeSet<(LedgerTime, OrderId)>,
     /// Issued orders by their first stamp. Ranges do not overlap, so the last one that starts at or
@@ -48,6 +50,7 @@ impl MemoryLedger {
                 self.aliases.extend(payment.alias_names().map(|alias| (alias, payment.name.payment_id.clone())));
                 self.payments.insert(payment.name.clone(), payment);
             }
+            Change::Drill(drill) => self.drills.entry(drill.0).or_default().absorb(drill.1),
             Change::PaymentRemoved(name) => self.remove_payment(&name),
             Change::RefundRemoved(name) => self.remove_refund(&name),
             Change::Correction(correction) => {
@@ -136,6 +139,11 @@ impl MemoryLedger {
         self.policies.values()
     }
 
+    /// By id.
+    pub fn all_drills(&self) -> impl Iterator<Item = (DrillId, &Self)> {
+        self.drills.iter().map(|(id, ledger)| (*id, ledger))
+    }
+
     /// By the position of the wrong entry.
     pub fn all_corrections(&self) -> impl Iterator<Item = &Correction> {
         self.corrections.values()
@@ -178,15 +186,9 @@ impl MemoryLedger {
         let policies = self.policies.into_values().map(Change::Policy);
         let totals = self.totals.map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
-        series
-            .chain(orders)
-            .chain(payments)
-            .chain(refunds)
-            .chain(stampings)
-            .chain(policies)
-            .chain(totals)
-            .chain(corrections)
-            .collect()
+        let of_drill = |(id, ledger): (DrillId, Self)| ledger.into_changes().into_iter().map(move |change| change.in_drill(id));
+        let real = series.chain(orders).chain(payments).chain(refunds).chain(stampings).chain(policies).chain(totals);
+        real.chain(corrections).chain(self.drills.into_iter().flat_map(of_drill)).collect()
     }
 }
 
@@ -261,5 +263,12 @@ impl LedgerView for MemoryLedger {
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, Infallible> {
         Ok(self.peek_correction(entry).cloned())
+    }
+
+    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, Infallible>, Infallible> {
+        Ok(match self.drills.get(&drill) {
+            Some(ledger) => Box::new(ledger),
+            None => Box::new(Self::default()),
+        })
     }
 }

@@ -5,13 +5,17 @@
 //! Storage provides a third, on disk. [`LedgerView`] documents the contract, and a parity test
 //! compares that implementation with [`MemoryLedger`].
 
+#[macro_use]
+mod forward;
 mod memory;
 mod overlay;
+mod overlay_table;
 pub mod payment_ids;
 
 pub use memory::MemoryLedger;
 pub use overlay::{Edit, Overlay};
 
+use super::drill::DrillId;
 use super::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use super::order::Order;
 use super::payment::{Correction, Payment};
@@ -58,64 +62,11 @@ pub trait LedgerView {
     fn correction(&self, _entry: Place) -> Result<Option<Correction>, Self::Error> {
         Ok(None)
     }
-}
 
-impl<V: LedgerView> LedgerView for &V {
-    type Error = V::Error;
-
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, Self::Error> {
-        V::series(self, code)
-    }
-
-    fn first_series(&self) -> Result<Option<Series>, Self::Error> {
-        V::first_series(self)
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, Self::Error> {
-        V::order(self, id)
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, Self::Error> {
-        V::payment(self, name)
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, Self::Error> {
-        V::refund(self, payment)
-    }
-
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, Self::Error> {
-        V::stamping(self, order, document)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, Self::Error> {
-        V::policy(self, version)
-    }
-
-    fn totals(&self) -> Result<Totals, Self::Error> {
-        V::totals(self)
-    }
-
-    fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Self::Error> {
-        V::expiring(self, until, limit)
-    }
-
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Self::Error> {
-        V::holder(self, series, number)
-    }
-
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Self::Error> {
-        V::document(self, series, number)
-    }
-
-    fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Self::Error> {
-        V::refunds_due(self, after, limit)
-    }
-
-    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, Self::Error> {
-        V::alias(self, alias)
-    }
-
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, Self::Error> {
-        V::correction(self, entry)
+    /// The ledger of a drill, in the same state. The default is as for [`Self::alias`].
+    fn drill(&self, _drill: DrillId) -> Result<DrillView<'_, Self::Error>, Self::Error> {
+        Ok(Box::new(forward::Empty::new()))
     }
 }
+
+pub type DrillView<'a, E> = Box<dyn LedgerView<Error = E> + 'a>;

@@ -8,8 +8,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use super::LedgerView;
+use super::overlay_table::Table;
+use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
+use crate::domain::drill::DrillId;
 use crate::domain::names::{DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
 use crate::domain::order::Order;
 use crate::domain::payment::{Correction, Payment};
@@ -22,6 +24,13 @@ use crate::domain::totals::Totals;
 #[derive(Debug)]
 pub struct Overlay<'a, V> {
     base: &'a V,
+    real: Tables,
+    drills: BTreeMap<DrillId, Tables>,
+}
+
+/// The records of one ledger that were looked at or changed.
+#[derive(Debug, Default)]
+struct Tables {
     series: RefCell<Table<SeriesCode, Series>>,
     orders: RefCell<Table<OrderId, Order>>,
     payments: RefCell<Table<PaymentName, Payment>>,
@@ -42,113 +51,50 @@ pub struct Edit {
     pub after: Change,
 }
 
-/// The records of one kind that were looked at.
-#[derive(Debug)]
-struct Table<K, R> {
-    places: BTreeMap<K, usize>,
-    /// The keys are small and move about as the tree grows; the records stay where they are.
-    slots: Vec<Slot<R>>,
-    /// Since edits were last taken.
-    edited: Vec<(K, usize)>,
-}
-
-#[derive(Debug)]
-struct Slot<R> {
-    now: Option<R>,
-    /// If it was edited since edits were last taken: what it was then.
-    before: Option<Option<R>>,
-    /// Not what the base has.
-    differs: bool,
-}
-
-impl<K, R> Default for Table<K, R> {
-    fn default() -> Self {
-        Self { places: BTreeMap::new(), slots: Vec::new(), edited: Vec::new() }
-    }
-}
-
-impl<K: Ord + Clone, R: Clone> Table<K, R> {
-    fn place<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<usize, E> {
-        if let Some(place) = self.places.get(key) {
-            return Ok(*place);
-        }
-        let slot = Slot { now: read(key)?, before: None, differs: false };
-        self.slots.push(slot);
-        let place = self.slots.len() - 1;
-        self.places.insert(key.clone(), place);
-        Ok(place)
-    }
-
-    fn get<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<Option<R>, E> {
-        let place = self.place(key, read)?;
-        Ok(self.slots[place].now.clone())
-    }
-
-    fn put<E>(&mut self, key: K, record: R, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
-        self.set(key, Some(record), read)
-    }
-
-    fn set<E>(&mut self, key: K, record: Option<R>, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
-        let place = self.place(&key, read)?;
-        let slot = &mut self.slots[place];
-        let replaced = std::mem::replace(&mut slot.now, record);
-        if slot.before.is_none() {
-            slot.before = Some(replaced);
-            self.edited.push((key, place));
-        }
-        slot.differs = true;
-        Ok(())
-    }
-
-    /// By key, for a table whose records are never removed.
-    fn take_edits(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change) {
-        self.take_edits_and_removals(edits, change, |_| unreachable!("only payments and refunds are removed"));
-    }
-
-    /// By key. A record that was added and removed again is no edit.
-    fn take_edits_and_removals(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change, removal: impl Fn(K) -> Change) {
-        self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
-        for (key, place) in self.edited.drain(..) {
-            let slot = &mut self.slots[place];
-            let before = slot.before.take().expect("what was edited has a value before");
-            if before.is_some() || slot.now.is_some() {
-                edits.push(Edit { before: before.map(&change), after: slot.now.clone().map_or_else(|| removal(key), &change) });
-            }
-        }
-    }
-
-    /// The record is not as the base has it.
-    fn differs(&self, key: &K) -> bool {
-        self.places.get(key).is_some_and(|place| self.slots[*place].differs)
-    }
-
-    /// Records that are not as the base has them, in no order that means anything.
-    fn differing(&self) -> impl Iterator<Item = &R> {
-        self.slots.iter().filter(|slot| slot.differs).filter_map(|slot| slot.now.as_ref())
-    }
-}
-
 impl<'a, V: LedgerView> Overlay<'a, V> {
     #[must_use]
     pub fn new(base: &'a V) -> Self {
-        Self {
-            base,
-            series: RefCell::default(),
-            orders: RefCell::default(),
-            payments: RefCell::default(),
-            refunds: RefCell::default(),
-            stampings: RefCell::default(),
-            policies: RefCell::default(),
-            totals: RefCell::default(),
-            corrections: RefCell::default(),
-            aliases: BTreeMap::new(),
-        }
+        Self { base, real: Tables::default(), drills: BTreeMap::new() }
     }
 
     /// # Errors
     /// What the record was before could not be read; nothing is changed.
     pub fn absorb(&mut self, change: Change) -> Result<(), V::Error> {
-        let base = self.base;
+        match change {
+            Change::Drill(drill) => self.drills.entry(drill.0).or_default().absorb(&self.base.drill(drill.0)?, drill.1),
+            change => self.real.absorb(self.base, change),
+        }
+    }
+
+    /// The net edits since the last call: one for each record that was changed, in the order of
+    /// [`Change`], each kind by key.
+    pub fn take_edits(&mut self) -> Vec<Edit> {
+        let mut edits = self.real.take_edits();
+        for (id, tables) in &mut self.drills {
+            let in_drill =
+                |edit: Edit| Edit { before: edit.before.map(|it| it.in_drill(*id)), after: edit.after.in_drill(*id) };
+            edits.extend(tables.take_edits().into_iter().map(in_drill));
+        }
+        edits
+    }
+}
+
+impl<V: LedgerView> LedgerView for Overlay<'_, V> {
+    type Error = V::Error;
+
+    forward_look_ups!(this => Layer { tables: &this.real, base: this.base }, std::convert::identity);
+
+    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
+        let base = self.base.drill(drill)?;
+        Ok(match self.drills.get(&drill) {
+            Some(tables) => Box::new(Layer { tables, base }),
+            None => base,
+        })
+    }
+}
+
+impl Tables {
+    fn absorb<V: LedgerView>(&mut self, base: &V, change: Change) -> Result<(), V::Error> {
         match change {
             Change::Series(series) => self.series.get_mut().put(series.code, series, |code| base.series(*code)),
             Change::Order(order) => self.orders.get_mut().put(order.id, order, |id| base.order(*id)),
@@ -157,7 +103,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
                 self.payments.get_mut().put(payment.name.clone(), payment, |name| base.payment(name))
             }
             Change::PaymentRemoved(name) => {
-                let removed = self.payment(&name)?;
+                let removed = self.payments.get_mut().get(&name, |name| base.payment(name))?;
                 self.aliases.extend(removed.iter().flat_map(Payment::alias_names).map(|alias| (alias, None)));
                 self.payments.get_mut().set(name, None, |name| base.payment(name))
             }
@@ -174,6 +120,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
                 self.policies.get_mut().put(policy.terms.version(), policy, |version| base.policy(*version))
             }
             Change::Totals(totals) => self.totals.get_mut().put((), totals, |()| base.totals().map(Some)),
+            Change::Drill(_) => unreachable!("a drill ledger has no drills"),
         }
     }
 
@@ -189,9 +136,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
             + self.corrections.get_mut().edited.len()
     }
 
-    /// The net edits since the last call: one for each record that was changed, in the order of
-    /// [`Change`], each kind by key.
-    pub fn take_edits(&mut self) -> Vec<Edit> {
+    fn take_edits(&mut self) -> Vec<Edit> {
         let mut edits = Vec::with_capacity(self.edited());
         self.series.get_mut().take_edits(&mut edits, Change::Series);
         self.orders.get_mut().take_edits(&mut edits, Change::Order);
@@ -205,48 +150,54 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 }
 
-impl<V: LedgerView> LedgerView for Overlay<'_, V> {
+/// One ledger's tables over its base.
+struct Layer<'a, V> {
+    tables: &'a Tables,
+    base: V,
+}
+
+impl<V: LedgerView> LedgerView for Layer<'_, V> {
     type Error = V::Error;
 
     fn series(&self, code: SeriesCode) -> Result<Option<Series>, V::Error> {
-        self.series.borrow_mut().get(&code, |code| self.base.series(*code))
+        self.tables.series.borrow_mut().get(&code, |code| self.base.series(*code))
     }
 
     fn first_series(&self) -> Result<Option<Series>, V::Error> {
         let of_base = self.base.first_series()?.map(|series| series.code);
-        let first = self.series.borrow().differing().map(|series| series.code).chain(of_base).min();
+        let first = self.tables.series.borrow().differing().map(|series| series.code).chain(of_base).min();
         first.map_or(Ok(None), |code| self.series(code))
     }
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, V::Error> {
-        self.orders.borrow_mut().get(&id, |id| self.base.order(*id))
+        self.tables.orders.borrow_mut().get(&id, |id| self.base.order(*id))
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
-        self.payments.borrow_mut().get(name, |name| self.base.payment(name))
+        self.tables.payments.borrow_mut().get(name, |name| self.base.payment(name))
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, V::Error> {
-        self.refunds.borrow_mut().get(payment, |name| self.base.refund(name))
+        self.tables.refunds.borrow_mut().get(payment, |name| self.base.refund(name))
     }
 
     fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, V::Error> {
         let read = |(order, document): &(OrderId, DocumentDigest)| self.base.stamping(*order, *document);
-        self.stampings.borrow_mut().get(&(order, document), read)
+        self.tables.stampings.borrow_mut().get(&(order, document), read)
     }
 
     fn policy(&self, version: u32) -> Result<Option<Policy>, V::Error> {
-        self.policies.borrow_mut().get(&version, |version| self.base.policy(*version))
+        self.tables.policies.borrow_mut().get(&version, |version| self.base.policy(*version))
     }
 
     fn totals(&self) -> Result<Totals, V::Error> {
-        let totals = self.totals.borrow_mut().get(&(), |()| self.base.totals().map(Some))?;
+        let totals = self.tables.totals.borrow_mut().get(&(), |()| self.base.totals().map(Some))?;
         Ok(totals.unwrap_or_default())
     }
 
     /// Scans every order in the batch. Only `ExpireOrders` calls this, twice a second.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, V::Error> {
-        let orders = self.orders.borrow();
+        let orders = self.tables.orders.borrow();
         // An order's expiry never changes: only orders that expire by `until` can be listed.
         let changed: Vec<_> = orders.differing().filter(|order| order.expires_at <= until).collect();
         // The base still lists those, so it is asked for as many more.
@@ -260,7 +211,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
 
     /// Scans every order in the batch. No command calls this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
-        let orders = self.orders.borrow();
+        let orders = self.tables.orders.borrow();
         let holds = |order: &&Order| order.serials().is_some_and(|serials| serials.contains(series, number));
         match orders.differing().find(holds) {
             Some(order) => Ok(Some(order.id)),
@@ -270,7 +221,7 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
 
     /// Scans every stamping in the batch. No command calls this.
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, V::Error> {
-        let stampings = self.stampings.borrow();
+        let stampings = self.tables.stampings.borrow();
         match stampings.differing().find(|stamping| (stamping.series, stamping.number) == (series, number)) {
             Some(stamping) => Ok(Some(stamping.document)),
             None => self.base.document(series, number),
@@ -279,10 +230,10 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
 
     /// Scans every refund in the batch. No command calls this.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, V::Error> {
-        let refunds = self.refunds.borrow();
+        let refunds = self.tables.refunds.borrow();
         let changed: Vec<_> = refunds.differing().filter(|refund| Some(refund.due) > after).collect();
         // The base still lists those that were settled or removed, so it is asked for enough more.
-        let mut due = self.base.refunds_due(after, limit.saturating_add(refunds.slots.len()))?;
+        let mut due = self.base.refunds_due(after, limit.saturating_add(refunds.len()))?;
         due.retain(|refund| !refunds.differs(&refund.payment));
         due.extend(changed.into_iter().filter(|refund| refund.settled.is_none()).cloned());
         due.sort_unstable_by_key(|refund| refund.due);
@@ -291,10 +242,10 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
     }
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, V::Error> {
-        self.aliases.get(alias).map_or_else(|| self.base.alias(alias), |id| Ok(id.clone()))
+        self.tables.aliases.get(alias).map_or_else(|| self.base.alias(alias), |id| Ok(id.clone()))
     }
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, V::Error> {
-        self.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
+        self.tables.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
     }
 }

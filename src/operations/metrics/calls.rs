@@ -16,6 +16,8 @@ pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     page.counters("grpc_server_handled", "Calls finished, by status code", handled)?;
     let took = all.iter().map(|call| (names(call), call.took()));
     page.latencies_of("grpc_server_handling_seconds", "Call latency", took)?;
+    let of_drills = calls.of_drills().all().iter().map(|call| call.started()).sum();
+    page.counter("stampede_drill_ledger_calls", "Calls to drill ledgers, which the other call metrics leave out", of_drills)?;
     page.counter(
         "stampede_stock_exhausted_refusals",
         "PlaceOrder calls refused because the series had too few stamps left",

@@ -21,6 +21,7 @@ const fn role_to_proto(role: Role) -> proto::Role {
         Role::Auditor => proto::Role::Auditor,
         Role::Operator => proto::Role::Operator,
         Role::Admin => proto::Role::Admin,
+        Role::Drill => proto::Role::Drill,
     }
 }
 

@@ -6,8 +6,8 @@ use super::payment::{payment_ids, reversal_kind};
 use super::{checked, corrupt, document, document_bytes, fixed_bytes, order_id, order_id_bytes, payment_name, required};
 use crate::domain::series::SeriesTerms;
 use crate::domain::{
-    AccountId, Command, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms, Quantity, ReversalKind, ReversedAmount,
-    Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, DrillId, OrderId, PaymentDetails, PaymentId, PaymentName, PolicyTerms, Quantity, ReversalKind,
+    ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use crate::limits;
 use crate::proto::storage as proto;
@@ -72,18 +72,19 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::Attributed(attributed) => {
             return proto::Command { caller: Some(caller_to_proto(&attributed.0)), ..command_to_proto(&attributed.1) };
         }
+        Command::Drill(drill) => return proto::Command { drill_id: drill.0.get(), ..command_to_proto(&drill.1) },
         Command::RotateSerialKey { from, to } => Kind::RotateSerialKey(proto::RotateSerialKey {
             from_key_check: bytes::Bytes::copy_from_slice(from),
             to_key_check: bytes::Bytes::copy_from_slice(to),
         }),
     };
-    proto::Command { command: Some(kind), caller: None }
+    proto::Command { command: Some(kind), caller: None, drill_id: 0 }
 }
 
 /// # Errors
 /// [`StorageError::Corrupt`] names the field that violates a limit of the domain.
 pub fn command_from_proto(command: &proto::Command) -> Result<Command, StorageError> {
-    let action = action_from_proto(command)?;
+    let action = action_from_proto(command)?.in_drill(DrillId::new(command.drill_id));
     Ok(match &command.caller {
         Some(caller) => action.given_by(caller_from_proto(caller)?),
         None => action,

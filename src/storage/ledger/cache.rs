@@ -12,9 +12,9 @@
 
 use std::collections::BTreeMap;
 
-use rocksdb::{DB, DBRawIterator};
+use rocksdb::DB;
 
-use super::view::{ReadSource, range_options};
+use super::source::Records;
 use crate::domain::{Gateway, Order, OrderId, PaymentId, PaymentName};
 use crate::limits;
 use crate::storage::StorageError;
@@ -78,7 +78,7 @@ pub(super) struct RecordCache {
 
 impl RecordCache {
     /// Creates an empty cache whose floor is the highest key in `db`.
-    pub(super) fn of(db: &DB) -> Result<Self, StorageError> {
+    pub(super) fn of(db: &Records<'_, DB>) -> Result<Self, StorageError> {
         let last = last_key(db, Table::Orders.start(), Table::Orders.end(), keys::decode_order)?;
         Ok(Self { orders: TailCache::with_floor(last, limits::RECENT_ORDERS_MAX), payments: BTreeMap::new() })
     }
@@ -97,7 +97,7 @@ impl RecordCache {
     }
 
     /// Call after the payment is written to the database.
-    pub(super) fn payment_written(&mut self, db: &DB, name: PaymentName) -> Result<(), StorageError> {
+    pub(super) fn payment_written(&mut self, db: &Records<'_, DB>, name: PaymentName) -> Result<(), StorageError> {
         let PaymentName { gateway, payment_id } = name;
         if let Some(newest) = self.payments.get_mut(&gateway) {
             newest.put(payment_id, ());
@@ -111,12 +111,12 @@ impl RecordCache {
 }
 
 fn last_key<K>(
-    db: &DB,
+    db: &Records<'_, DB>,
     start: impl Into<Vec<u8>>,
     end: impl Into<Vec<u8>>,
     decode: impl Fn(&[u8]) -> Result<K, StorageError>,
 ) -> Result<Option<K>, StorageError> {
-    let mut cursor: DBRawIterator<'_> = db.cursor(range_options(start, end));
+    let mut cursor = db.range(start, end);
     cursor.seek_to_last();
     cursor.status().map_err(rocks("read the ledger"))?;
     cursor.key().map(decode).transpose()

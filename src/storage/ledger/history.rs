@@ -2,7 +2,7 @@
 //! computed over those bytes. A read blocks briefly: a page has about [`limits::AUDIT_PAGE_BYTES`].
 
 use super::RocksView;
-use super::view::{ReadSource, range_options};
+use super::source::{ReadSource, range_options};
 use crate::limits;
 use crate::storage::StorageError;
 use crate::storage::codec::corrupt;

@@ -2,15 +2,56 @@
 
 use rocksdb::WriteBatch;
 
-use crate::domain::Change;
 use crate::domain::ledger::Edit;
+use crate::domain::{Change, DrillId};
 use crate::storage::keys;
 
-/// Updates one index at a time, because adjacent keys are cheaper to insert.
 pub(super) fn update(batch: &mut WriteBatch, edits: &[Edit]) {
+    for edits in edits.chunk_by(|one, next| one.after.in_ledger().0 == next.after.in_ledger().0) {
+        update_ledger(&mut LedgerBatch { batch, drill: edits[0].after.in_ledger().0 }, edits);
+    }
     for edit in edits {
-        let Change::Order(order) = &edit.after else { continue };
-        let waited = matches!(&edit.before, Some(Change::Order(before)) if before.is_awaiting_payment());
+        let (Some(drill), Change::Totals(totals)) = edit.after.in_ledger() else { continue };
+        match (
+            matches!(before(edit), Some(Change::Totals(it)) if it.orders_awaiting_payment > 0),
+            totals.orders_awaiting_payment > 0,
+        ) {
+            (false, true) => batch.put(keys::unpaid_drill(drill), []),
+            (true, false) => batch.delete(keys::unpaid_drill(drill)),
+            _ => {}
+        }
+    }
+}
+
+fn before(edit: &Edit) -> Option<&Change> {
+    edit.before.as_ref().map(|change| change.in_ledger().1)
+}
+
+fn after(edit: &Edit) -> &Change {
+    edit.after.in_ledger().1
+}
+
+/// A write batch that takes the keys within one ledger.
+struct LedgerBatch<'a> {
+    batch: &'a mut WriteBatch,
+    drill: Option<DrillId>,
+}
+
+impl LedgerBatch<'_> {
+    fn put(&mut self, key: Vec<u8>, value: impl AsRef<[u8]>) {
+        self.batch.put(keys::in_ledger(self.drill, key), value);
+    }
+
+    fn delete(&mut self, key: Vec<u8>) {
+        self.batch.delete(keys::in_ledger(self.drill, key));
+    }
+}
+
+/// Updates one index at a time, because adjacent keys are cheaper to insert.
+fn update_ledger(batch: &mut LedgerBatch<'_>, edits: &[Edit]) {
+    for edit in edits {
+        let Change::Order(order) = after(edit) else { continue };
+        let waited = matches!(before(edit), Some(Change::Order(before)) if before.is_awaiting_payment());
         match (waited, order.is_awaiting_payment()) {
             (false, true) => batch.put(keys::expiry(order.expires_at, order.id), []),
             (true, false) => batch.delete(keys::expiry(order.expires_at, order.id)),
@@ -18,22 +59,22 @@ pub(super) fn update(batch: &mut WriteBatch, edits: &[Edit]) {
         }
     }
     for edit in edits {
-        let Change::Order(order) = &edit.after else { continue };
-        let had_stamps = matches!(&edit.before, Some(Change::Order(before)) if before.issue().is_some());
+        let Change::Order(order) = after(edit) else { continue };
+        let had_stamps = matches!(before(edit), Some(Change::Order(before)) if before.issue().is_some());
         if let Some(issue) = order.issue().filter(|_| !had_stamps) {
             batch.put(keys::holder(order.series, issue.first), keys::holder_value(order.id, order.quantity.get()));
         }
     }
     // Removals come first, because an entry may free an alias and give it to another payment.
-    for before in edits.iter().filter_map(|edit| edit.before.as_ref()) {
-        match before {
+    for old in edits.iter().filter_map(before) {
+        match old {
             Change::Refund(refund) if refund.settled.is_none() => batch.delete(keys::refund_due(refund.due)),
             Change::Payment(payment) => payment.alias_names().for_each(|alias| batch.delete(keys::alias(&alias))),
             _ => {}
         }
     }
     for edit in edits {
-        match &edit.after {
+        match after(edit) {
             Change::Refund(refund) if refund.settled.is_none() => {
                 batch.put(keys::refund_due(refund.due), keys::refund(&refund.payment))
             }

@@ -2,7 +2,6 @@
 //! [`limits::LIST_RECORDS_EXAMINED_MAX`] records and returns the key at which to continue.
 
 use super::RocksView;
-use super::view::{ReadSource, range_options};
 use crate::domain::{Gateway, Order, Payment};
 use crate::limits;
 use crate::storage::StorageError;
@@ -58,10 +57,7 @@ fn page<R>(
     size: usize,
     pick: impl Fn(&[u8]) -> Result<Option<R>, StorageError>,
 ) -> Result<Page<R>, StorageError> {
-    let mut options = range_options(start.max(from.to_vec()), end);
-    // A listing must not evict the blocks that point look-ups need.
-    options.fill_cache(false);
-    let mut cursor = view.state().cursor(options);
+    let mut cursor = view.records().scan(start.max(from.to_vec()), end);
     cursor.seek_to_first();
     let mut page = Page { records: Vec::new(), next: None };
     let mut examined = 0;

@@ -34,9 +34,11 @@ mod recovery;
 mod refunds_due;
 mod scan;
 pub mod snapshot;
+mod source;
 mod stored_values;
 mod view;
 mod worker;
+mod writer_view;
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -58,7 +60,7 @@ use super::files::io;
 use super::format::supported_level;
 use super::identity_file::IdentityFile;
 use super::{CommittedEntry, LedgerMeta, LedgerStore, StateDigest, StorageError, StoreDiagnostics, StoreStats};
-use crate::domain::{FeatureLevel, LedgerTime, Reply};
+use crate::domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
 use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
@@ -214,6 +216,10 @@ impl LedgerStore for RocksLedger {
 
     async fn has_expired(&self, now: LedgerTime) -> Result<bool, StorageError> {
         job_result(self.enqueue(|reply| Job::HasExpired(now, reply))).await
+    }
+
+    async fn drills_with_expired(&self, now: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
+        job_result(self.enqueue(|reply| Job::DrillsWithExpired(now, reply))).await
     }
 
     fn view(&self) -> RocksView {

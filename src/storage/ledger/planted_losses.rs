@@ -2,8 +2,9 @@
 
 use rocksdb::{DB, WriteBatch};
 
-use super::view;
-use crate::domain::Series;
+use super::source::Records;
+use super::{scan, view};
+use crate::domain::{DrillId, Series};
 use crate::planted::Bug;
 use crate::storage::codec::encode_series;
 use crate::storage::files::rocks;
@@ -14,9 +15,12 @@ pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
     if !Bug::SnapshotOmitsSerialCounter.is_active() {
         return Ok(());
     }
-    for series in view::all_series(db)? {
-        let forgotten = Series { issued: 0, voided: 0, ..series };
-        db.put(keys::series(forgotten.code), encode_series(&forgotten)).map_err(rocks("write the ledger"))?;
+    for drill in all_ledgers(db)? {
+        for series in view::all_series(&Records { source: db, drill })? {
+            let forgotten = Series { issued: 0, voided: 0, ..series };
+            let key = keys::in_ledger(drill, keys::series(forgotten.code));
+            db.put(key, encode_series(&forgotten)).map_err(rocks("write the ledger"))?;
+        }
     }
     Ok(())
 }
@@ -27,6 +31,14 @@ pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
         return Ok(());
     }
     let mut batch = WriteBatch::default();
-    batch.delete_range(keys::Table::Payments.start(), keys::Table::Payments.end());
+    for drill in all_ledgers(db)? {
+        let [start, end] =
+            [keys::Table::Payments.start(), keys::Table::Payments.end()].map(|key| keys::in_ledger(drill, key.to_vec()));
+        batch.delete_range(start, end);
+    }
     db.write(batch).map_err(rocks("write the ledger"))
+}
+
+fn all_ledgers(db: &DB) -> Result<Vec<Option<DrillId>>, StorageError> {
+    Ok(scan::all_drills(db)?.into_iter().map(Some).chain([None]).collect())
 }

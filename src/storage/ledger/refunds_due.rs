@@ -4,7 +4,8 @@
 //! The totals are neither replicated nor stored. They are computed from the index of refunds due
 //! when a ledger is opened or installed.
 
-use super::view::{ReadSource, Watermarks, refunds_due};
+use super::source::{ReadSource, Records};
+use super::view::{Watermarks, refunds_due};
 use crate::domain::{Refund, RefundReason};
 use crate::limits;
 use crate::storage::StorageError;
@@ -23,7 +24,7 @@ pub struct DueTotal {
 
 impl RefundsDue {
     /// Computes the totals by reading every refund that is due.
-    pub(super) fn count(source: &impl ReadSource, passed: &Watermarks) -> Result<Self, StorageError> {
+    pub(super) fn count(source: &Records<'_, impl ReadSource>, passed: &Watermarks) -> Result<Self, StorageError> {
         let (mut counted, mut after) = (Self::default(), None);
         loop {
             let page = refunds_due(source, after, limits::REFUNDS_COUNT_PAGE_SIZE, passed)?;

@@ -4,11 +4,11 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use rocksdb::{DB, ReadOptions};
+use rocksdb::DB;
 
 use super::RocksView;
-use super::view::{ReadSource, range_options};
-use crate::domain::{Change, LedgerView, Totals};
+use super::source::{ReadSource, Records};
+use crate::domain::{Change, DrillId, LedgerView, Totals};
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
     corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_refund, decode_series, decode_stamping,
@@ -27,6 +27,12 @@ impl LedgerScan {
         Self { view }
     }
 
+    /// Scans the records of a drill, or the real ones, in the same state.
+    #[must_use]
+    pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
+        Self::new(self.view.of_ledger(drill))
+    }
+
     /// The stored metadata, including the stored digest.
     #[must_use]
     pub fn meta(&self) -> &LedgerMeta {
@@ -39,12 +45,19 @@ impl LedgerScan {
         self.view.totals()
     }
 
-    /// Recomputes the state digest from the stored bytes.
+    /// Recomputes the state digest from the stored bytes. For a drill, returns the part of it that
+    /// the drill's records make up.
     ///
     /// # Errors
     /// A record could not be read.
     pub fn digest(&self) -> Result<StateDigest, StorageError> {
-        digest_of(self.view.state())
+        let records = self.view.records();
+        if records.drill.is_none() {
+            return digest_of(records.source);
+        }
+        let mut digest = StateDigest::default();
+        add_ledger(&mut digest, &records)?;
+        Ok(digest)
     }
 
     /// Calls `visit` on every record except the totals, until it breaks. The order is key order:
@@ -53,7 +66,7 @@ impl LedgerScan {
     /// # Errors
     /// A record could not be read.
     pub fn visit(&self, mut visit: impl FnMut(Change) -> ControlFlow<()>) -> Result<(), StorageError> {
-        for_each_digested(self.view.state(), Table::Series, |key, value| {
+        for_each_digested(&self.view.records(), Table::Series, |key, value| {
             let record = match key.first() {
                 Some(&tag) if tag == Table::Series as u8 => Change::Series(decode_series(value)?),
                 Some(&tag) if tag == Table::Orders as u8 => Change::Order(decode_order(value)?),
@@ -82,16 +95,35 @@ pub(in crate::storage) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest
 
 fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
-    for_each_digested(source, Table::Totals, |key, value| {
-        digest.add(key, value);
-        Ok(ControlFlow::Continue(()))
-    })?;
-    digest.replace_audit_head(AuditHash::GENESIS, audit_head_of(source)?);
+    for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
+        add_ledger(&mut digest, &Records { source, drill })?;
+    }
+    digest.replace_audit_head(AuditHash::GENESIS, audit_head_of(&Records::real(source))?);
     Ok(digest)
 }
 
+fn add_ledger(digest: &mut StateDigest, records: &Records<'_, impl ReadSource>) -> Result<(), StorageError> {
+    for_each_digested(records, Table::Totals, |key, value| {
+        digest.add(&keys::in_ledger(records.drill, key.to_vec()), value);
+        Ok(ControlFlow::Continue(()))
+    })
+}
+
+/// Returns the drills that have a ledger, with one seek for each.
+pub(super) fn all_drills(source: &impl ReadSource) -> Result<Vec<DrillId>, StorageError> {
+    let (mut drills, mut from) = (Vec::new(), Table::Drills.start().to_vec());
+    loop {
+        let mut cursor = Records::real(source).scan(from, Table::Drills.end());
+        cursor.seek_to_first();
+        cursor.status().map_err(rocks("scan the ledger"))?;
+        let Some(drill) = cursor.key().map(keys::decode_drill).transpose()? else { return Ok(drills) };
+        drills.push(drill);
+        from = keys::in_ledger(Some(drill), vec![u8::MAX]);
+    }
+}
+
 /// Verifies the whole audit chain and returns its head.
-fn audit_head_of(source: &impl ReadSource) -> Result<AuditHash, StorageError> {
+fn audit_head_of(source: &Records<'_, impl ReadSource>) -> Result<AuditHash, StorageError> {
     let mut chain = Chain::from_genesis();
     let _ended = for_each_record(source, Table::Audit, Table::Audit, |key, value| {
         let LogPosition { index, .. } = chain.follow_unread(value)?;
@@ -105,7 +137,7 @@ fn audit_head_of(source: &impl ReadSource) -> Result<AuditHash, StorageError> {
 
 /// Visits the tables whose records the digest covers one by one, starting at `from`.
 fn for_each_digested(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     from: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<(), StorageError> {
@@ -116,15 +148,12 @@ fn for_each_digested(
 }
 
 fn for_each_record(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     from: Table,
     through: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<ControlFlow<()>, StorageError> {
-    let mut options: ReadOptions = range_options(from.start(), through.end());
-    // A scan must not evict the blocks that other readers need.
-    options.fill_cache(false);
-    let mut cursor = source.cursor(options);
+    let mut cursor = source.scan(from.start(), through.end());
     cursor.seek_to_first();
     while let Some((key, value)) = cursor.item() {
         if visit(key, value)?.is_break() {

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use rocksdb::DB;
 
-use super::view::{ReadSource, range_options};
+use super::source::{ReadSource, Records};
 use crate::storage::StorageError;
 use crate::storage::files::rocks;
-use crate::storage::keys::Table;
+use crate::storage::keys::{self, Table};
 
 /// Stored values by key.
 #[derive(Default)]
@@ -17,12 +17,12 @@ pub(super) struct StoredValues(RefCell<BTreeMap<Vec<u8>, Vec<u8>>>);
 
 impl StoredValues {
     /// Reads the totals and all series, which the writer loads once and then keeps in memory.
-    pub(super) fn of_resident_records(db: &DB) -> Result<Self, StorageError> {
+    pub(super) fn of_resident_records(db: &Records<'_, DB>) -> Result<Self, StorageError> {
         let mut values = BTreeMap::new();
-        let mut cursor = db.cursor(range_options(Table::Totals.start(), Table::Series.end()));
+        let mut cursor = db.range(Table::Totals.start(), Table::Series.end());
         cursor.seek_to_first();
         while let Some((key, value)) = cursor.item() {
-            values.insert(key.to_vec(), value.to_vec());
+            values.insert(keys::in_ledger(db.drill, key.to_vec()), value.to_vec());
             cursor.next();
         }
         cursor.status().map_err(rocks("read the ledger"))?;
@@ -32,11 +32,12 @@ impl StoredValues {
     /// Reads and decodes the record at `key`, and keeps its bytes.
     pub(super) fn read<R>(
         &self,
-        db: &DB,
+        db: &Records<'_, DB>,
         key: Vec<u8>,
         decode: impl FnOnce(&[u8]) -> Result<R, StorageError>,
     ) -> Result<Option<R>, StorageError> {
-        let Some(value) = db.find(&key)? else { return Ok(None) };
+        let key = keys::in_ledger(db.drill, key);
+        let Some(value) = db.source.find(&key)? else { return Ok(None) };
         let record = decode(&value)?;
         self.0.borrow_mut().insert(key, value.to_vec());
         Ok(Some(record))

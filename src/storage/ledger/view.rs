@@ -4,12 +4,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rocksdb::{DB, DBPinnableSlice, DBRawIterator, ReadOptions, Snapshot};
+use rocksdb::{DB, Snapshot};
 
+use super::source::{ReadSource, Records};
 use super::{Generation, RefundsDue};
+use crate::domain::ledger::DrillView;
 use crate::domain::{
-    Correction, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund,
-    Series, SeriesCode, StampNumber, Stamping, Totals,
+    Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Place,
+    Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::codec::{
@@ -54,8 +56,8 @@ impl PublishedState {
     pub(super) fn load(generation: &Arc<Generation>) -> Result<Self, StorageError> {
         let db: &DB = generation;
         let meta = db.find(&keys::META)?.map(|bytes| decode_meta(&bytes)).transpose()?.unwrap_or_default();
-        let (totals, passed) = (totals(db)?, Watermarks::default());
-        let refunds_due = RefundsDue::count(db, &passed)?;
+        let (totals, passed) = (totals(&Records::real(db))?, Watermarks::default());
+        let refunds_due = RefundsDue::count(&Records::real(db), &passed)?;
         Ok(Self::new(generation, meta, totals, refunds_due, passed))
     }
 
@@ -115,22 +117,42 @@ impl Watermarks {
 /// The ledger as of one log index. It is cheap to create and clone, and pins the files that it
 /// reads until it is dropped.
 #[derive(Clone)]
-pub struct RocksView(Arc<PublishedState>);
+pub struct RocksView {
+    published: Arc<PublishedState>,
+    /// The drill whose records it shows in place of the real ones.
+    drill: Option<DrillId>,
+}
 
 impl RocksView {
-    pub(super) fn new(published: Arc<PublishedState>) -> Self {
-        Self(published)
+    pub(super) const fn new(published: Arc<PublishedState>) -> Self {
+        Self { published, drill: None }
+    }
+
+    /// The same state, showing the records of a drill, or the real ones. The metadata, the audit
+    /// trail and [`Self::refunds_due_by_reason`] stay the same.
+    #[must_use]
+    pub fn of_ledger(&self, drill: Option<DrillId>) -> Self {
+        Self { published: Arc::clone(&self.published), drill }
+    }
+
+    pub(super) fn records(&self) -> Records<'_, Snapshot<'_>> {
+        Records { source: self.state(), drill: self.drill }
+    }
+
+    /// Runs `look_up` with the watermarks of its ledger. A drill is too short to need any.
+    fn with_watermarks<T>(&self, look_up: impl FnOnce(&Watermarks) -> T) -> T {
+        if self.drill.is_some() { look_up(&Watermarks::default()) } else { look_up(&self.published.watermarks) }
     }
 
     #[must_use]
     pub fn meta(&self) -> &LedgerMeta {
-        &self.0.meta
+        &self.published.meta
     }
 
     /// The last applied log index, or `None` if nothing has been applied.
     #[must_use]
     pub fn index(&self) -> Option<u64> {
-        self.0.meta.applied.map(|applied| applied.index)
+        self.published.meta.applied.map(|applied| applied.index)
     }
 
     /// Returns all series, ordered by code.
@@ -138,22 +160,26 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn all_series(&self) -> Result<Vec<Series>, StorageError> {
-        all_series(self.0.state())
+        all_series(&self.records())
     }
 
     #[must_use]
     pub fn refunds_due_by_reason(&self) -> &RefundsDue {
-        &self.0.refunds_due
+        &self.published.refunds_due
     }
 
     pub(super) fn state(&self) -> &Snapshot<'_> {
-        self.0.state()
+        self.published.state()
     }
 }
 
 impl LedgerState for RocksView {
+    fn of_drill(&self, drill: DrillId) -> Option<Self> {
+        Some(self.of_ledger(Some(drill)))
+    }
+
     fn meta(&self) -> &LedgerMeta {
-        &self.0.meta
+        &self.published.meta
     }
 }
 
@@ -161,7 +187,7 @@ impl LedgerView for RocksView {
     type Error = StorageError;
 
     fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        self.state().find(&keys::series(code))?.map(|bytes| decode_series(&bytes)).transpose()
+        self.records().find(keys::series(code))?.map(|bytes| decode_series(&bytes)).transpose()
     }
 
     fn first_series(&self) -> Result<Option<Series>, StorageError> {
@@ -169,126 +195,104 @@ impl LedgerView for RocksView {
     }
 
     fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        order(self.state(), id)
+        order(&self.records(), id)
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        payment(self.state(), name)
+        payment(&self.records(), name)
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        refund(self.state(), payment)
+        refund(&self.records(), payment)
     }
 
     fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
-        stamping(self.state(), order, document)
+        stamping(&self.records(), order, document)
     }
 
     fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        policy(self.state(), version)
+        policy(&self.records(), version)
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {
-        Ok(self.0.totals.clone())
+        if self.drill.is_some() { totals(&self.records()) } else { Ok(self.published.totals.clone()) }
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        expiring(self.state(), until, limit, &self.0.watermarks, self.0.totals.ledger_time)
+        self.with_watermarks(|passed| expiring(&self.records(), until, limit, passed, self.published.totals.ledger_time))
     }
 
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
-        holder(self.state(), series, number)
+        holder(&self.records(), series, number)
     }
 
     fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
-        document(self.state(), series, number)
+        document(&self.records(), series, number)
     }
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
         // With no refunds due, the index contains only tombstones.
-        if self.0.totals.refunds_due() == 0 {
+        if self.totals()?.refunds_due() == 0 {
             return Ok(Vec::new());
         }
-        refunds_due(self.state(), after, limit, &self.0.watermarks)
+        self.with_watermarks(|passed| refunds_due(&self.records(), after, limit, passed))
     }
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-        self::alias(self.state(), alias)
+        self::alias(&self.records(), alias)
     }
 
     fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
-        correction(self.state(), entry)
+        correction(&self.records(), entry)
+    }
+
+    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
+        Ok(Box::new(self.of_ledger(Some(drill))))
     }
 }
 
-/// A source of reads: the live database or a RocksDB snapshot.
-pub(super) trait ReadSource {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError>;
-    fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
+pub(super) fn order(source: &Records<'_, impl ReadSource>, id: OrderId) -> Result<Option<Order>, StorageError> {
+    source.find(keys::order(id))?.map(|bytes| decode_order(&bytes)).transpose()
 }
 
-impl ReadSource for DB {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, &read_options()).map_err(rocks("read the ledger"))
-    }
-
-    fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
-        self.raw_iterator_opt(options)
-    }
+pub(super) fn payment(source: &Records<'_, impl ReadSource>, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
+    source.find(keys::payment(name))?.map(|bytes| decode_payment(&bytes)).transpose()
 }
 
-impl ReadSource for Snapshot<'_> {
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, StorageError> {
-        self.get_pinned_opt(key, read_options()).map_err(rocks("read the ledger"))
-    }
-
-    fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
-        self.raw_iterator_opt(options)
-    }
+pub(super) fn refund(source: &Records<'_, impl ReadSource>, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
+    source.find(keys::refund(payment))?.map(|bytes| decode_refund(&bytes)).transpose()
 }
 
-pub(super) fn order(source: &impl ReadSource, id: OrderId) -> Result<Option<Order>, StorageError> {
-    source.find(&keys::order(id))?.map(|bytes| decode_order(&bytes)).transpose()
+pub(super) fn alias(source: &Records<'_, impl ReadSource>, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+    source.find(keys::alias(alias))?.map(|value| keys::decode_alias_value(&value)).transpose()
 }
 
-pub(super) fn payment(source: &impl ReadSource, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-    source.find(&keys::payment(name))?.map(|bytes| decode_payment(&bytes)).transpose()
-}
-
-pub(super) fn refund(source: &impl ReadSource, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-    source.find(&keys::refund(payment))?.map(|bytes| decode_refund(&bytes)).transpose()
-}
-
-pub(super) fn alias(source: &impl ReadSource, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-    source.find(&keys::alias(alias))?.map(|value| keys::decode_alias_value(&value)).transpose()
-}
-
-pub(super) fn correction(source: &impl ReadSource, entry: Place) -> Result<Option<Correction>, StorageError> {
-    source.find(&keys::correction(entry))?.map(|bytes| decode_correction(&bytes)).transpose()
+pub(super) fn correction(source: &Records<'_, impl ReadSource>, entry: Place) -> Result<Option<Correction>, StorageError> {
+    source.find(keys::correction(entry))?.map(|bytes| decode_correction(&bytes)).transpose()
 }
 
 pub(super) fn stamping(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     order: OrderId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
-    source.find(&keys::stamping(order, document))?.map(|bytes| decode_stamping(&bytes)).transpose()
+    source.find(keys::stamping(order, document))?.map(|bytes| decode_stamping(&bytes)).transpose()
 }
 
-pub(super) fn policy(source: &impl ReadSource, version: u32) -> Result<Option<Policy>, StorageError> {
-    source.find(&keys::policy(version))?.map(|bytes| decode_policy(&bytes)).transpose()
+pub(super) fn policy(source: &Records<'_, impl ReadSource>, version: u32) -> Result<Option<Policy>, StorageError> {
+    source.find(keys::policy(version))?.map(|bytes| decode_policy(&bytes)).transpose()
 }
 
 pub(super) fn document(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<DocumentDigest>, StorageError> {
-    source.find(&keys::document(series, number))?.map(|value| keys::decode_document_value(&value)).transpose()
+    source.find(keys::document(series, number))?.map(|value| keys::decode_document_value(&value)).transpose()
 }
 
 pub(super) fn refunds_due(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     after: Option<Place>,
     limit: usize,
     passed: &Watermarks,
@@ -297,13 +301,13 @@ pub(super) fn refunds_due(
     // Start at the next position, because `after` itself was already returned.
     let next = |after: Place| Place { offset: after.offset.saturating_add(1), ..after };
     let start = after.map_or(oldest, next).max(oldest);
-    let mut cursor = source.cursor(range_options(keys::refund_due(start), Table::RefundsDue.end()));
+    let mut cursor = source.range(keys::refund_due(start), Table::RefundsDue.end());
     cursor.seek_to_first();
     let mut found: Vec<Refund> = Vec::new();
     while found.len() < limit
         && let Some(key) = cursor.value()
     {
-        let record = source.find(key)?.map(|bytes| decode_refund(&bytes)).transpose()?;
+        let record = source.find(key.to_vec())?.map(|bytes| decode_refund(&bytes)).transpose()?;
         // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
         // before the drill does.
         let due = record.filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
@@ -320,12 +324,12 @@ pub(super) fn refunds_due(
     Ok(found)
 }
 
-pub(super) fn totals(source: &impl ReadSource) -> Result<Totals, StorageError> {
-    Ok(source.find(&keys::TOTALS)?.map(|bytes| decode_totals(&bytes)).transpose()?.unwrap_or_default())
+pub(super) fn totals(source: &Records<'_, impl ReadSource>) -> Result<Totals, StorageError> {
+    Ok(source.find(keys::TOTALS.to_vec())?.map(|bytes| decode_totals(&bytes)).transpose()?.unwrap_or_default())
 }
 
-pub(super) fn all_series(source: &impl ReadSource) -> Result<Vec<Series>, StorageError> {
-    let mut cursor = source.cursor(range_options(Table::Series.start(), Table::Series.end()));
+pub(super) fn all_series(source: &Records<'_, impl ReadSource>) -> Result<Vec<Series>, StorageError> {
+    let mut cursor = source.range(Table::Series.start(), Table::Series.end());
     cursor.seek_to_first();
     let mut found = Vec::new();
     while let Some(bytes) = cursor.value() {
@@ -337,7 +341,7 @@ pub(super) fn all_series(source: &impl ReadSource) -> Result<Vec<Series>, Storag
 }
 
 pub(super) fn expiring(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     until: LedgerTime,
     limit: usize,
     passed: &Watermarks,
@@ -349,7 +353,7 @@ pub(super) fn expiring(
     // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
     // An order may expire exactly at its expiry, so `until` is included.
     let end = until.0.checked_add(1).map_or(Table::Expiry.end().to_vec(), |end| keys::expiry(LedgerTime(end), no_id));
-    let mut cursor = source.cursor(range_options(start, end));
+    let mut cursor = source.range(start, end);
     cursor.seek_to_first();
     let mut found = Vec::new();
     while found.len() < limit
@@ -369,12 +373,12 @@ pub(super) fn expiring(
 }
 
 pub(super) fn holder(
-    source: &impl ReadSource,
+    source: &Records<'_, impl ReadSource>,
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<OrderId>, StorageError> {
     let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
-    let mut cursor = source.cursor(range_options(first_of_series, Table::Holders.end()));
+    let mut cursor = source.range(first_of_series, Table::Holders.end());
     // Ranges do not overlap, so only the last one that starts at or before the number can contain
     // it.
     cursor.seek_for_prev(keys::holder(series, number));
@@ -388,18 +392,4 @@ pub(super) fn holder(
     };
     cursor.status().map_err(rocks("read the ledger"))?;
     Ok(found)
-}
-
-/// Read options that verify the checksum of every block.
-fn read_options() -> ReadOptions {
-    let mut options = ReadOptions::default();
-    options.set_verify_checksums(!Bug::SkipReadChecksums.is_active());
-    options
-}
-
-pub(super) fn range_options(start: impl Into<Vec<u8>>, end: impl Into<Vec<u8>>) -> ReadOptions {
-    let mut options = read_options();
-    options.set_iterate_lower_bound(start);
-    options.set_iterate_upper_bound(end);
-    options
 }

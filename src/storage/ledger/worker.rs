@@ -4,34 +4,34 @@
 //! An apply is one write batch with the records, their indexes, and the metadata that has the
 //! applied position. The new state is published to readers after the write.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::iter::once;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
+use rocksdb::WriteBatch;
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{DB, WriteBatch};
 use tokio::sync::oneshot;
 
-use super::cache::{Lookup, RecordCache};
 #[cfg(feature = "planted-bugs")]
 use super::planted_losses;
 use super::scan::digest_of_database;
+use super::source::Records;
 use super::stored_values::StoredValues;
 use super::view::{self, PublishedState, RocksView, Watermarks};
+use super::writer_view::{WriterState, WriterView};
 use super::{Generation, RecentDigests, RefundsDue, indexes};
 use crate::domain::ledger::Edit;
-use crate::domain::{
-    Change, Correction, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Overlay, Payment, PaymentId, PaymentName,
-    Place, Policy, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
-};
+use crate::domain::{Change, DrillId, LedgerTime, LedgerView, Overlay, Reply};
 use crate::limits;
 use crate::planted::Bug;
 use crate::storage::apply::apply_entry_to_stored;
-use crate::storage::codec::{decode_order, decode_payment, decode_policy, decode_refund, decode_stamping, encode_meta};
+use crate::storage::codec::encode_meta;
 use crate::storage::files::{remove_dir, rocks};
+use crate::storage::keys::Table;
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
 use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
 
@@ -42,6 +42,7 @@ pub(super) enum Job {
     /// A read, but run on this thread because it blocks, and because an apply would fail on
     /// whatever it cannot read.
     HasExpired(LedgerTime, ResultSender<bool>),
+    DrillsWithExpired(LedgerTime, ResultSender<Vec<DrillId>>),
     /// The directory must not exist yet.
     Checkpoint(PathBuf, ResultSender<LedgerMeta>),
     Install(RocksSnapshot, ResultSender<LedgerMeta>),
@@ -51,13 +52,10 @@ pub(super) struct Worker {
     ledger_dir: PathBuf,
     generation: Arc<Generation>,
     meta: LedgerMeta,
-    totals: Totals,
+    real: WriterState,
+    /// The drills that were used most recently.
+    drills: BTreeMap<DrillId, WriterState>,
     refunds_due: RefundsDue,
-    /// Every series. A code has three characters, so there are at most 32,768.
-    series: BTreeMap<SeriesCode, Series>,
-    /// The stored bytes of the totals and series that this process has not rewritten yet.
-    resident: StoredValues,
-    recent: RecordCache,
     published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
@@ -80,21 +78,18 @@ impl Worker {
     ) -> Result<Self, StorageError> {
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_restart(&generation)?;
-        let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
-        let resident = StoredValues::of_resident_records(&generation)?;
-        let (meta, totals, refunds_due) = {
+        let real = WriterState::load(&Records::real(&**generation))?;
+        let (meta, refunds_due) = {
             let start = published.load();
-            (start.meta.clone(), start.totals.clone(), start.refunds_due)
+            (start.meta.clone(), start.refunds_due)
         };
         Ok(Self {
             ledger_dir: ledger_dir.to_owned(),
             generation,
             meta,
-            totals,
+            real,
+            drills: BTreeMap::new(),
             refunds_due,
-            series,
-            resident,
-            recent,
             published: Arc::clone(published),
             recent_digests: Arc::clone(recent_digests),
             snapshots: Arc::clone(snapshots),
@@ -115,6 +110,9 @@ impl Worker {
                     let _ = reply.send(replies);
                 }
                 Job::HasExpired(now, reply) => drop(reply.send(self.unless_failed(|worker| worker.has_expired(now)))),
+                Job::DrillsWithExpired(now, reply) => {
+                    drop(reply.send(self.unless_failed(|worker| worker.drills_with_expired(now))))
+                }
                 Job::Checkpoint(dir, reply) => drop(reply.send(self.unless_failed(|worker| worker.checkpoint(&dir)))),
                 Job::Install(snapshot, reply) => drop(reply.send(self.install(&snapshot))),
             }
@@ -134,17 +132,50 @@ impl Worker {
         Ok(!RocksView::new(self.published.load_full()).expiring(now, 1)?.is_empty())
     }
 
+    fn drills_with_expired(&self, now: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
+        let (source, mut found) = (&**self.generation, Vec::new());
+        let mut cursor = Records::real(source).range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
+        cursor.seek_to_first();
+        while let Some(key) = cursor.key() {
+            let (drill, fresh) = (keys::decode_drill(key)?, Watermarks::default());
+            let passed = self.drills.get(&drill).map_or(&fresh, |state| &state.passed);
+            let expiring =
+                view::expiring(&Records { source, drill: Some(drill) }, now, 1, passed, self.real.totals.ledger_time)?;
+            found.extend(expiring.first().map(|_| drill));
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("read the ledger"))?;
+        Ok(found)
+    }
+
+    /// Loads the drills that `entries` have commands for, and drops others beyond the limit.
+    fn load_drills(&mut self, entries: &[CommittedEntry]) -> Result<(), StorageError> {
+        let batches =
+            entries.iter().filter_map(|entry| if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None });
+        let needed: BTreeSet<DrillId> =
+            batches.flat_map(|batch| &batch.commands).filter_map(|command| command.in_ledger().0).collect();
+        for drill in &needed {
+            if !self.drills.contains_key(drill) {
+                self.drills.insert(*drill, WriterState::load(&Records { source: &**self.generation, drill: Some(*drill) })?);
+            }
+        }
+        while self.drills.len() > limits::RESIDENT_DRILLS_MAX {
+            let unneeded = self.drills.iter().filter(|(drill, _)| !needed.contains(drill));
+            let Some((&idlest, _)) = unneeded.min_by_key(|(_, state)| state.totals.ledger_time) else { break };
+            self.drills.remove(&idlest);
+        }
+        Ok(())
+    }
+
     fn apply(&mut self, entries: &[CommittedEntry]) -> Result<Vec<Vec<Reply>>, StorageError> {
-        let passed = self.published.load().watermarks();
-        let base = WriterView {
-            db: &self.generation,
-            series: &self.series,
-            recent: &self.recent,
-            totals: &self.totals,
-            passed: &passed,
-            read: StoredValues::default(),
-        };
-        let take_stored = |key: &[u8]| base.read.take(key).or_else(|| self.resident.take(key));
+        self.load_drills(entries)?;
+        // Readers advance the watermarks too.
+        self.real.passed = self.published.load().watermarks();
+        let read = StoredValues::default();
+        let base =
+            WriterView { records: Records::real(&**self.generation), state: &self.real, drills: &self.drills, read: &read };
+        let states = || once(&self.real).chain(self.drills.values());
+        let take_stored = |key: &[u8]| read.take(key).or_else(|| states().find_map(|state| state.resident.take(key)));
         let mut overlay = Overlay::new(&base);
         let mut meta = self.meta.clone();
         let mut batch = WriteBatch::default();
@@ -171,7 +202,7 @@ impl Worker {
         for edit in edits.into_iter().flatten() {
             self.update_caches(edit)?;
         }
-        self.publish(passed);
+        self.publish();
         push_digests(&self.recent_digests, &digests);
         Ok(replies)
     }
@@ -181,22 +212,28 @@ impl Worker {
         if let Some(Change::Refund(before)) = &written.before {
             self.refunds_due.remove(before);
         }
-        match written.after {
-            Change::Series(series) => drop(self.series.insert(series.code, series)),
-            Change::Totals(totals) => self.totals = totals,
-            Change::Order(order) => self.recent.order_written(order),
-            Change::Payment(payment) => self.recent.payment_written(&self.generation, payment.name)?,
-            Change::Refund(refund) => self.refunds_due.add(&refund),
-            // The cache only knows which payments cannot exist, so a removal leaves it valid.
-            Change::PaymentRemoved(_) | Change::RefundRemoved(_) => {}
-            Change::Stamping(_) | Change::Policy(_) | Change::Correction(_) => {}
+        if let Change::Refund(refund) = &written.after {
+            self.refunds_due.add(refund);
         }
-        Ok(())
+        let source = &**self.generation;
+        match written.after {
+            Change::Drill(drill) => {
+                let state = self.drills.get_mut(&drill.0).expect("the drills of an apply are loaded before it");
+                state.written(&Records { source, drill: Some(drill.0) }, drill.1)
+            }
+            change => self.real.written(&Records::real(source), change),
+        }
     }
 
-    fn publish(&self, passed: Watermarks) {
-        let state = PublishedState::new(&self.generation, self.meta.clone(), self.totals.clone(), self.refunds_due, passed);
-        self.published.store(Arc::new(state));
+    fn publish(&self) {
+        let (totals, passed) = (self.real.totals.clone(), self.real.passed.clone());
+        self.published.store(Arc::new(PublishedState::new(
+            &self.generation,
+            self.meta.clone(),
+            totals,
+            self.refunds_due,
+            passed,
+        )));
     }
 
     /// Hard-links the database's files into `dir`. RocksDB flushes its memtables first, so the
@@ -225,8 +262,7 @@ impl Worker {
             }
         };
         crash_point::reach("snapshot.install.after_verify");
-        let (series, recent) = (load_series(&generation)?, RecordCache::of(&generation)?);
-        let resident = StoredValues::of_resident_records(&generation)?;
+        let real = WriterState::load(&Records::real(&**generation))?;
         let next = PublishedState::load(&generation)?;
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         if let Err(error) = generation.make_current(&self.ledger_dir, before_rename) {
@@ -237,8 +273,8 @@ impl Worker {
         crash_point::reach("snapshot.install.after_switch");
         let replaced = std::mem::replace(&mut self.generation, generation);
         replaced.retire();
-        (self.series, self.resident, self.recent) = (series, resident, recent);
-        (self.meta, self.totals, self.refunds_due) = (next.meta.clone(), next.totals.clone(), next.refunds_due);
+        (self.real, self.drills) = (real, BTreeMap::new());
+        (self.meta, self.refunds_due) = (next.meta.clone(), next.refunds_due);
         self.published.store(Arc::new(next));
         reset_digests(&self.recent_digests, &self.meta);
         self.snapshots.adopt(snapshot)?;
@@ -289,86 +325,4 @@ fn push_digests(recent: &Mutex<VecDeque<(u64, StateDigest)>>, digests: &[(u64, S
     recent.extend(digests);
     let surplus = recent.len().saturating_sub(limits::RECENT_DIGESTS_MAX);
     recent.drain(..surplus);
-}
-
-fn load_series(db: &DB) -> Result<BTreeMap<SeriesCode, Series>, StorageError> {
-    Ok(view::all_series(db)?.into_iter().map(|series| (series.code, series)).collect())
-}
-
-/// The ledger before an apply: the database and the writer's in-memory state.
-struct WriterView<'a> {
-    db: &'a DB,
-    series: &'a BTreeMap<SeriesCode, Series>,
-    recent: &'a RecordCache,
-    totals: &'a Totals,
-    passed: &'a Watermarks,
-    /// The records read from the database during this apply. The overlay reads each only once.
-    read: StoredValues,
-}
-
-impl LedgerView for WriterView<'_> {
-    type Error = StorageError;
-
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        Ok(self.series.get(&code).cloned())
-    }
-
-    fn first_series(&self) -> Result<Option<Series>, StorageError> {
-        Ok(self.series.values().next().cloned())
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        match self.recent.order(id) {
-            Lookup::Hit(order) => Ok(Some(order.clone())),
-            Lookup::Absent => Ok(None),
-            Lookup::Miss => self.read.read(self.db, keys::order(id), decode_order),
-        }
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        match self.recent.payment(name) {
-            Lookup::Absent => Ok(None),
-            Lookup::Hit(()) | Lookup::Miss => self.read.read(self.db, keys::payment(name), decode_payment),
-        }
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        self.read.read(self.db, keys::refund(payment), decode_refund)
-    }
-
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
-        self.read.read(self.db, keys::stamping(order, document), decode_stamping)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        self.read.read(self.db, keys::policy(version), decode_policy)
-    }
-
-    fn totals(&self) -> Result<Totals, StorageError> {
-        Ok(self.totals.clone())
-    }
-
-    fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        view::expiring(self.db, until, limit, self.passed, self.totals.ledger_time)
-    }
-
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
-        view::holder(self.db, series, number)
-    }
-
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
-        view::document(self.db, series, number)
-    }
-
-    fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
-        view::refunds_due(self.db, after, limit, self.passed)
-    }
-
-    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-        view::alias(self.db, alias)
-    }
-
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
-        view::correction(self.db, entry)
-    }
 }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use crate::consensus::{Consistency, RetryReason};
-use crate::domain::{LedgerView as _, Totals};
+use crate::domain::{DrillId, LedgerView as _, Totals};
 use crate::limits;
 use crate::proto::admin;
 use crate::storage::audit::{AuditHash, AuditRecord};
@@ -124,10 +124,10 @@ async fn next_events(handler: &Handler<ClusterNode>, from: u64) -> Result<Vec<ad
             }
         }
     }
-    let view = handler.node().ledger().view();
+    let (view, drill) = (handler.node().ledger().view(), handler.drill());
     let (next_index, next_after, mut responses) = read_page(handler, move || {
         let page = view.audit_page(from)?;
-        let decoded = page.iter().map(|record| Ok(watch_response(record, &decode_audit_record(record)?)));
+        let decoded = page.iter().map(|record| Ok(watch_response(record, &decode_audit_record(record)?, drill)));
         let decoded: Result<Vec<_>, StorageError> = decoded.collect();
         let next_after = page.last().map_or_else(Vec::new, |record| record_name(record));
         Ok((from + page.len() as u64, next_after, decoded?.into_iter().flatten().collect::<Vec<_>>()))
@@ -148,8 +148,8 @@ fn record_name(stored: &[u8]) -> Vec<u8> {
     AuditHash::of(stored).as_bytes().to_vec()
 }
 
-fn watch_response(stored: &[u8], record: &AuditRecord) -> Option<admin::WatchLedgerResponse> {
-    let events = events(record);
+fn watch_response(stored: &[u8], record: &AuditRecord, drill: Option<DrillId>) -> Option<admin::WatchLedgerResponse> {
+    let events = events(record, drill);
     let entry = admin::LedgerEntry {
         log_index: record.position.index,
         term: record.position.term,

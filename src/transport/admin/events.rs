@@ -2,27 +2,29 @@
 
 use std::iter::once;
 
-use crate::domain::{Command, OrderId, Outcome, PaymentName, PaymentOutcome, ReversedPayment, Rupiah};
+use crate::domain::{Command, DrillId, OrderId, Outcome, PaymentName, PaymentOutcome, ReversedPayment, Rupiah};
 use crate::proto::admin;
 use crate::proto::admin::ledger_event::Event;
 use crate::storage::audit::{AuditRecord, AuditedCommand};
 use crate::transport::wire;
 
-/// Returns the events of one record, or none if its entry changed nothing.
+/// Returns the events of one record in a drill's ledger or the real one, or none if its entry
+/// changed nothing there.
 #[must_use]
-pub(crate) fn events(record: &AuditRecord) -> Vec<admin::LedgerEvent> {
+pub(crate) fn events(record: &AuditRecord, drill: Option<DrillId>) -> Vec<admin::LedgerEvent> {
     let of_one = |(offset, audited)| {
         let event = move |event| admin::LedgerEvent { offset, event: Some(event) };
-        command_events(audited).into_iter().map(event)
+        command_events(audited, drill).into_iter().map(event)
     };
     (0..).zip(record.body.commands()).flat_map(of_one).collect()
 }
 
-fn command_events(audited: &AuditedCommand) -> Vec<Event> {
-    if audited.reply.replayed {
+fn command_events(audited: &AuditedCommand, drill: Option<DrillId>) -> Vec<Event> {
+    let (ledger, command) = audited.command.in_ledger();
+    if audited.reply.replayed || ledger != drill {
         return Vec::new();
     }
-    let event = match (audited.command.action(), &audited.reply.outcome) {
+    let event = match (command, &audited.reply.outcome) {
         (_, Outcome::Refused(_)) => return Vec::new(),
         (Command::ExpireOrders { .. }, _) => {
             let expired = |order: &_| Event::OrderExpired(order_ended(order));

@@ -8,11 +8,13 @@ use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
 use tonic::Status;
 
+use super::audit_stream;
 use crate::consensus::ExportError;
-use crate::domain::{Change, Command};
+use crate::domain::{Change, Command, Totals};
 use crate::limits;
 use crate::proto::admin;
 use crate::proto::admin::scan_ledger_response::Item;
+use crate::storage::codec::decode_audit_record;
 use crate::storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
 use crate::transport::admin::streaming::ResponseSender;
 use crate::transport::errors::{Failure, Reason};
@@ -33,7 +35,7 @@ pub(crate) fn send_scan(
         applied_index: meta.applied.map_or(0, |applied| applied.index),
         digest: meta.digest.to_string(),
         scanned_digest: scan.digest()?.to_string(),
-        totals: Some(wire::totals(&scan.totals()?)),
+        totals: Some(wire::totals(&Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? })),
     });
     let mut sent = send(header);
     if sent.is_err() {
@@ -48,8 +50,10 @@ pub(crate) fn send_scan(
             Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
             Change::Correction(correction) => Item::Correction(wire::correction(&correction)),
-            // The header already has the totals, and a scan has no removals.
-            Change::Totals(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => return ControlFlow::Continue(()),
+            // The header already has the totals, and a scan has the records of one ledger.
+            Change::Totals(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) | Change::Drill(_) => {
+                return ControlFlow::Continue(());
+            }
         };
         sent = send(item);
         if sent.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -76,7 +80,7 @@ pub(crate) fn export(
             let mut responses: Vec<_> = page
                 .into_iter()
                 .filter(|entry| entry.position.index <= until)
-                .map(|entry| Ok(export_response(entry)))
+                .map(|entry| Ok(export_response(entry, logged_command)))
                 .collect();
             match rest {
                 Ok(rest) => Some((stream::iter(responses), rest)),
@@ -90,6 +94,25 @@ pub(crate) fn export(
     stream::unfold(Some(first), next_page).flatten().boxed()
 }
 
+/// Streams the entries in `from..end` from the audit trail, with only the commands of the handler's
+/// drill.
+pub(crate) fn export_of_drill(
+    handler: Handler<ClusterNode>,
+    from: u64,
+    end: u64,
+) -> BoxStream<'static, Result<admin::ExportLogResponse, Status>> {
+    let (drill, records) = (handler.drill(), audit_stream::export(handler.clone(), from, end));
+    let own = move |command: &Command| match command.in_ledger() {
+        (ledger, command) if ledger == drill => logged_command(command),
+        _ => admin::LoggedCommand::default(),
+    };
+    let convert = move |stored: admin::ExportAuditResponse| {
+        let record = decode_audit_record(&stored.record).map_err(|error| handler.stop_for(error).status())?;
+        Ok(export_response(record.entry(), own))
+    };
+    records.map(move |stored| stored.and_then(&convert)).boxed()
+}
+
 pub(crate) fn export_failure(handler: &Handler<ClusterNode>, error: ExportError) -> Failure {
     match error {
         ExportError::Purged { first_index } => {
@@ -99,9 +122,9 @@ pub(crate) fn export_failure(handler: &Handler<ClusterNode>, error: ExportError)
     }
 }
 
-fn export_response(entry: CommittedEntry) -> admin::ExportLogResponse {
+fn export_response(entry: CommittedEntry, convert: impl Fn(&Command) -> admin::LoggedCommand) -> admin::ExportLogResponse {
     let (proposed_at_ms, commands) = match entry.body {
-        EntryBody::Commands(batch) => (wire::ms(batch.proposed_at.0), batch.commands.iter().map(logged_command).collect()),
+        EntryBody::Commands(batch) => (wire::ms(batch.proposed_at.0), batch.commands.iter().map(convert).collect()),
         EntryBody::Blank | EntryBody::Membership(_) => (0, Vec::new()),
     };
     admin::ExportLogResponse { log_index: entry.position.index, term: entry.position.term, proposed_at_ms, commands }

@@ -6,6 +6,7 @@ pub(super) mod audit_stream;
 pub mod backup;
 #[cfg(feature = "drill-controls")]
 pub(super) mod drill;
+mod drill_ledger;
 pub(super) mod events;
 pub(super) mod exports;
 mod keys;
@@ -23,7 +24,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
-use crate::domain::{Command, Outcome};
+use crate::domain::{Command, DrillId, Outcome};
 use crate::limits;
 use crate::proto::admin::GetStatusResponse;
 use crate::proto::storage::MemberNode;
@@ -39,6 +40,7 @@ use pagination::Paginator;
 use streaming::ResponseStreamLimiter;
 use support::{Diagnostics, Support};
 
+#[derive(Clone)]
 pub struct Admin {
     handler: Handler<ClusterNode>,
     identity: ClusterIdentity,
@@ -51,7 +53,7 @@ pub struct Admin {
     stop: watch::Receiver<bool>,
     lists: Paginator,
     started: Instant,
-    complete_status: Box<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
+    complete_status: Arc<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
 }
 
 impl Admin {
@@ -65,7 +67,7 @@ impl Admin {
         stop: watch::Receiver<bool>,
     ) -> Self {
         let (exports, watches) = (ResponseStreamLimiter::exports(stop.clone()), ResponseStreamLimiter::watches(stop.clone()));
-        let complete_status = Box::new(|status| status);
+        let complete_status = Arc::new(|status| status);
         Self {
             handler,
             peers: GrpcPeers::new(identity.clone(), DialOverrides::default()),
@@ -90,7 +92,12 @@ impl Admin {
     /// Lets the layer above add what only it knows to each status.
     #[must_use]
     pub fn completing_status(self, with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static) -> Self {
-        Self { complete_status: Box::new(with), ..self }
+        Self { complete_status: Arc::new(with), ..self }
+    }
+
+    /// Returns the same service for the ledger of a drill.
+    pub(super) fn of_drill(&self, drill: DrillId) -> Self {
+        Self { handler: self.handler.of_ledger(Some(drill)), calls: self.calls.of_drills().clone(), ..self.clone() }
     }
 
     /// Creates the `MemberService` of the same port.

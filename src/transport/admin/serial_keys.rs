@@ -71,6 +71,7 @@ impl Admin {
         let key_check = match self.handler.read(Consistency::Linearizable, within, look_up).await?.1 {
             // A retry is the same request, even if the key was rotated in between.
             (Some(opened), _) => opened.key_check,
+            (None, _) if self.handler.drill().is_some() => self.handler.key_check(),
             (None, keys) => self.key_of_new_series(&keys, deadline).await.map_err(|it| it.about("series", code.to_string()))?,
         };
         self.execute(

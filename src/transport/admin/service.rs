@@ -3,7 +3,7 @@
 use futures_util::stream::{self, BoxStream};
 use tonic::{Request, Response, Status};
 
-use super::exports::{export, export_failure, send_scan};
+use super::exports::{export, export_failure, export_of_drill, send_scan};
 use super::{Admin, audit_stream, status};
 use crate::consensus::{Consistency, TransferError};
 use crate::domain::{LedgerView, Outcome};
@@ -220,7 +220,7 @@ impl AdminService for Admin {
                 let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::order_filter(request).map_err(Failure::from)?;
-                let (token, shown) = (&request.page_token, format!("{filter:?}"));
+                let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
                 let read = move |view: &RocksView, from: &[u8]| view.orders_page(from, size, |order| filter.matches(order));
                 let (mark, orders, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
                 let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
@@ -239,7 +239,7 @@ impl AdminService for Admin {
                 let (within, request) = (deadline::budget(request.metadata()), request.get_ref());
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
-                let (token, shown) = (&request.page_token, format!("{filter:?}"));
+                let (token, shown) = (&request.page_token, format!("{filter:?} {:?}", self.handler.drill()));
                 let read = move |view: &RocksView, from: &[u8]| {
                     view.payments_page(from, size, filter.gateway.as_ref(), |payment| filter.select(view, payment))
                 };
@@ -279,7 +279,7 @@ impl AdminService for Admin {
             Ok(permit) => permit,
             Err(failure) => return Err(fail_call(call, failure)),
         };
-        let scan = self.node().ledger().scan();
+        let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
         let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
@@ -296,7 +296,15 @@ impl AdminService for Admin {
             Ok(permit) => permit,
             Err(failure) => return Err(fail_call(call, failure)),
         };
-        let from = request.into_inner().from_index;
+        let (within, from) = (deadline::budget(request.metadata()), request.into_inner().from_index);
+        if self.handler.drill().is_some() {
+            let entries = match audit_stream::end_index(&self.handler, from, within).await {
+                Ok(end) => export_of_drill(self.handler.clone(), from, end),
+                Err(failure) => return Err(fail_call(call, failure)),
+            };
+            let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
+            return Ok(Response::new(call.until_the_end_of(entries)));
+        }
         let Some(applied) = self.node().status().applied else {
             return Ok(Response::new(call.until_the_end_of(stream::empty())));
         };

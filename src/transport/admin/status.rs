@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use crate::consensus::{Consistency, MemberStatus, NodeStatus, Role};
 use crate::domain::LedgerView;
+use crate::domain::{DrillId, Totals};
 use crate::limits;
 use crate::proto::admin;
 use crate::storage::data_dir::NodeIdentity;
@@ -22,13 +23,16 @@ pub(crate) async fn status(
     // appears to be ahead of the next.
     let earlier = handler.node().status();
     // Index, digest and totals must come from the same state.
-    let of_one_state = |view: &RocksView| Ok((view.meta().clone(), view.totals()?));
+    let of_one_state = |view: &RocksView| Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?));
     let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
     let status = handler.node().status();
     // The other fields are useful even if the state cannot be read.
-    let (applied, digest, audit_head, totals) = match state {
-        Ok((_, (meta, totals))) => (meta.applied, meta.digest, meta.audit_head.to_string(), Some(wire::totals(&totals))),
-        Err(_) => (status.applied, status.digest, String::new(), None),
+    let (applied, digest, audit_head, [totals, real_totals]) = match state {
+        Ok((_, (meta, own, real))) => {
+            let totals = [Totals { ledger_time: real.ledger_time, ..own }, real].map(|totals| Some(wire::totals(&totals)));
+            (meta.applied, meta.digest, meta.audit_head.to_string(), totals)
+        }
+        Err(_) => (status.applied, status.digest, String::new(), [None; 2]),
     };
     let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
@@ -57,9 +61,11 @@ pub(crate) async fn status(
         disk_low: status.disk_low,
         refuses_new_orders: status.refuses_new_orders,
         ledger_differs: status.ledger_differs().is_some(),
-        other_serial_key: !handler.missing_keys().is_empty(),
+        other_serial_key: !handler.of_ledger(None).missing_keys().is_empty(),
         installed_snapshot_index: handler.node().metrics().installed_snapshot_index.get(),
         level: status.level.0,
+        drill_id: handler.drill().map_or(0, DrillId::get),
+        real_totals: handler.drill().and(real_totals),
         ..admin::GetStatusResponse::default()
     }
 }

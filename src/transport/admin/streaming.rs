@@ -22,6 +22,7 @@ use crate::transport::connection::shutdown::stopped;
 use crate::transport::errors::{Failure, Reason};
 
 /// Concurrency limit for one kind of stream.
+#[derive(Clone)]
 pub(crate) struct ResponseStreamLimiter {
     /// Name of the kind, for error messages.
     kind: &'static str,

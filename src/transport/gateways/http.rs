@@ -36,7 +36,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
-use axum::extract::State;
+use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
@@ -48,16 +48,17 @@ use tokio::time::{Instant, timeout_at};
 use super::confirm::{left, unavailable};
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, Gateways, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, SharedSecrets,
-    Source, StatusClient, WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, Gateways, MidtransSettings, Notification, OTHER_GATEWAY, Outcome, Rejected, ReportedStatus, Secret, Secrets,
+    SharedSecrets, Source, StatusClient, WebhookMetrics, connections, midtrans, xendit,
 };
 use crate::consensus::admission::PriorityClass;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{self, Caller, Command, Credential, FeatureLevel, Role, Rupiah};
+use crate::domain::{self, Caller, Command, Credential, DrillId, FeatureLevel, Role, Rupiah};
 use crate::limits;
 use crate::planted::Bug;
 use crate::transport::admission::concurrency_limit::CallKind;
 use crate::transport::connection::listener::Listener;
+use crate::transport::drill_ledger;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::handler::Handler;
 use crate::transport::ledger_node::LedgerNode;
@@ -102,6 +103,7 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     let router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
+        .route("/v1/webhooks/drill/{drill}/{gateway}", post(drill_webhook::<N>))
         .fallback(unknown_path::<N>)
         .with_state(Arc::clone(&server));
     tokio::select! {
@@ -127,6 +129,33 @@ async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
     let read = |body: &Bytes, foreign: &ForeignIds| xendit::read(token, body, &secrets.xendit, foreign);
     port.handle(Source::Xendit, body, read).await
+}
+
+/// Handles a notification for a drill's ledger, which has its own secret and counts in no metric.
+async fn drill_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    Path((drill, gateway)): Path<(String, String)>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let (Some(drill), Some(source)) = (DrillId::parse(&drill), Source::ALL.into_iter().find(|it| it.name() == gateway)) else {
+        return StatusCode::NOT_FOUND.into_response();
+    };
+    let secrets = drill_ledger::webhook_secrets(port.handler.presumed_original_key(), drill).map(Secret::new).to_vec();
+    let port = State(Arc::new(WebhookServer {
+        handler: port.handler.of_ledger(Some(drill)),
+        secrets: SharedSecrets::new(Arc::new(Secrets { midtrans: secrets.clone(), xendit: secrets }).into()),
+        midtrans: MidtransSettings {
+            status: None,
+            unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT),
+            polling: None,
+        },
+        metrics: Arc::default(),
+    }));
+    match source {
+        Source::Midtrans => midtrans_webhook(port, body).await,
+        Source::Xendit => xendit_webhook(port, headers, body).await,
+    }
 }
 
 /// Handles an unknown path: an unsupported gateway, or a mistyped webhook URL.
@@ -177,7 +206,10 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     fn respond(&self, source: Source, response: WebhookResponse) -> Response {
         self.metrics.of(source, response.outcome).add(1);
-        response.log(source.name());
+        // Operators must not take a drill's notification for a real one.
+        if self.handler.drill().is_none() {
+            response.log(source.name());
+        }
         response.into_http()
     }
 
@@ -228,7 +260,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         else {
             return command;
         };
-        match Caller::new(Role::Gateway, payment.gateway.as_str(), Credential::SignedNotice) {
+        let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
+        match Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice) {
             Ok(gateway) if self.has_level_one() => command.given_by(gateway),
             _ => command,
         }
@@ -301,7 +334,6 @@ mod tests {
     use crate::consensus::Consistency;
     use crate::consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
     use crate::proto::v1;
-    use crate::transport::gateways::{Secret, Secrets};
     use crate::transport::ledger_node::ClusterNode;
     use crate::transport::security::Rights;
 

@@ -7,17 +7,38 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use parking_lot::RwLock;
+
 use super::Handler;
 use crate::consensus::Consistency;
 use crate::domain::serial_code::SerialKey;
-use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode, serial_keys};
+use crate::domain::serial_keys::KeyRing;
+use crate::domain::{KeyCheck, LedgerView, Series, SeriesCode, drill, serial_keys};
 use crate::limits;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::{ClusterNode, LedgerNode};
 
+/// The serial keys of the real ledger, or of all drills.
+pub(super) struct Keys {
+    pub(super) held: KeyRing,
+    known: RwLock<KnownKeys>,
+}
+
+impl Keys {
+    pub(super) fn new(held: KeyRing) -> Self {
+        Self { held, known: RwLock::default() }
+    }
+
+    /// Every series of every drill has the same key, so one cache serves them all.
+    pub(super) fn of_drills() -> Self {
+        let known = KnownKeys { series: BTreeMap::new(), ledger: vec![drill::SERIAL_KEY.key_check()], is_confirmed: true };
+        Self { held: KeyRing::new(drill::SERIAL_KEY), known: known.into() }
+    }
+}
+
 /// The key checks that this process has read from the ledger.
 #[derive(Default)]
-pub(super) struct KnownKeys {
+struct KnownKeys {
     /// Holds only opened series, so its size is bounded by what operators open.
     series: BTreeMap<SeriesCode, KeyCheck>,
     /// The original key first.
@@ -30,7 +51,7 @@ pub(super) struct KnownKeys {
 impl<N: LedgerNode> Handler<N> {
     /// Caches the ledger's keys, as a read of that `consistency` returned them.
     pub(in crate::transport) fn cache_ledger_keys(&self, keys: &[KeyCheck], consistency: Consistency) {
-        let mut known = self.inner.known_keys.write();
+        let mut known = self.key_state().known.write();
         known.is_confirmed |= consistency == Consistency::Linearizable && !keys.is_empty();
         if keys.len() > known.ledger.len() {
             known.ledger = keys.to_vec();
@@ -42,29 +63,29 @@ impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
     pub(in crate::transport) fn cache_key_check(&self, series: &Series) -> Result<&SerialKey, Failure> {
-        self.inner.known_keys.write().series.insert(series.code, series.key_check);
+        self.key_state().known.write().series.insert(series.code, series.key_check);
         self.held_key(series.code, series.key_check)
     }
 
     /// Returns the cached series whose key this node lacks.
     #[must_use]
     pub fn series_of_other_keys(&self) -> Vec<SeriesCode> {
-        let known = self.inner.known_keys.read();
-        known.series.iter().filter(|(_, check)| !self.inner.keys.holds(**check)).map(|(code, _)| *code).collect()
+        let known = self.key_state().known.read();
+        known.series.iter().filter(|(_, check)| !self.keys().holds(**check)).map(|(code, _)| *code).collect()
     }
 
     /// Returns the cached keys of the ledger that this node lacks.
     #[must_use]
     pub fn missing_keys(&self) -> Vec<KeyCheck> {
-        self.inner.keys.missing(&self.inner.known_keys.read().ledger)
+        self.keys().missing(&self.key_state().known.read().ledger)
     }
 
     fn cached_key_check(&self, series: SeriesCode) -> Option<KeyCheck> {
-        self.inner.known_keys.read().series.get(&series).copied()
+        self.key_state().known.read().series.get(&series).copied()
     }
 
     fn held_key(&self, series: SeriesCode, check: KeyCheck) -> Result<&SerialKey, Failure> {
-        self.inner.keys.get(check).ok_or_else(|| {
+        self.keys().get(check).ok_or_else(|| {
             let message = format!("series {series} was opened with another key, {}, which this node lacks", hex::encode(check));
             Failure::new(Reason::SerialKeyMismatch, message).about("series", series.to_string())
         })
@@ -111,7 +132,7 @@ impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
     pub(in crate::transport) async fn check_all_keys(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
-        let is_confirmed = self.inner.known_keys.read().is_confirmed;
+        let is_confirmed = self.key_state().known.read().is_confirmed;
         match self.cached_key_check(series) {
             Some(check) => _ = self.held_key(series, check)?,
             None if is_confirmed => {}
@@ -123,23 +144,23 @@ impl<N: LedgerNode> Handler<N> {
     /// Returns the ledger's original key if it is cached and held, and otherwise a guess.
     /// [`Self::check_original_key`] must pass before anything that derives from it is used.
     pub(in crate::transport) fn presumed_original_key(&self) -> &SerialKey {
-        let original = self.inner.known_keys.read().ledger.first().copied();
-        original.and_then(|check| self.inner.keys.get(check)).unwrap_or(self.inner.keys.first())
+        let original = self.key_state().known.read().ledger.first().copied();
+        original.and_then(|check| self.keys().get(check)).unwrap_or(self.keys().first())
     }
 
     /// # Errors
     /// `SERIAL_KEY_MISMATCH` unless `key` is the ledger's original key, or the error of the read.
     pub(in crate::transport) async fn check_original_key(&self, key: &SerialKey, deadline: Instant) -> Result<(), Failure> {
-        let original = || self.inner.known_keys.read().ledger.first().copied();
+        let original = || self.key_state().known.read().ledger.first().copied();
         if original().is_none() {
             self.confirm_ledger_keys(deadline).await?;
         }
         let message = match original() {
             Some(original) if original == key.key_check() => return Ok(()),
-            Some(original) if !self.inner.keys.holds(original) => return Err(lacks(original)),
+            Some(original) if !self.keys().holds(original) => return Err(lacks(original)),
             Some(_) => "this node has only now learnt the ledger's original serial key",
             // The first series will be opened with the only key.
-            None if self.inner.keys.keys().count() == 1 => return Ok(()),
+            None if self.keys().keys().count() == 1 => return Ok(()),
             None => "this node holds several serial keys, and no series shows yet which is the original one",
         };
         Err(Failure::new(Reason::SerialKeyMismatch, message))
@@ -162,7 +183,7 @@ impl Handler<ClusterNode> {
                 Ok((view.all_series()?, serial_keys::of_ledger(view)?))
             })
             .await?;
-        self.inner.known_keys.write().series.extend(all.iter().map(|series| (series.code, series.key_check)));
+        self.key_state().known.write().series.extend(all.iter().map(|series| (series.code, series.key_check)));
         self.cache_ledger_keys(&keys, Consistency::Stale);
         Ok(())
     }

@@ -9,13 +9,11 @@ pub mod read_pool;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use parking_lot::RwLock;
-
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::{Consistency, ReadError, StreamOrder, SubmitError, Submitted};
 use crate::domain::serial_code::{self, SerialKey};
 use crate::domain::serial_keys::KeyRing;
-use crate::domain::{Command, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, StampNumber};
+use crate::domain::{Command, DrillId, KeyCheck, LedgerView, Outcome, PaymentOutcome, Reply, SerialRange, StampNumber};
 use crate::limits;
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
@@ -25,7 +23,7 @@ use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
 use crate::transport::security::Rights;
 use crate::transport::wire::{self, validate};
-use key_check::KnownKeys;
+use key_check::Keys;
 use read_pool::{ReadPool, ReadPoolError};
 
 /// Callback for every storage error that a call meets. The node cannot continue, and reports why.
@@ -50,20 +48,22 @@ impl CodeBudget {
 /// Request handler. Clones are cheap and share their state.
 pub struct Handler<N> {
     inner: Arc<Inner<N>>,
+    /// The drill whose ledger every write and read uses in place of the real one.
+    drill: Option<DrillId>,
 }
 
 struct Inner<N> {
     node: N,
-    keys: KeyRing,
+    real_keys: Keys,
+    drill_keys: Keys,
     reads: ReadPool,
     limiter: Arc<ConcurrencyLimiter>,
     on_storage_error: OnStorageError,
-    known_keys: RwLock<KnownKeys>,
 }
 
 impl<N> Clone for Handler<N> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone() }
+        Self { inner: self.inner.clone(), drill: self.drill }
     }
 }
 
@@ -78,8 +78,23 @@ impl<N: LedgerNode> Handler<N> {
     /// The read threads could not be spawned.
     pub fn start_with_keys(node: N, keys: KeyRing, on_storage_error: OnStorageError) -> std::io::Result<Self> {
         let reads = ReadPool::start()?;
-        let (limiter, known_keys) = (Arc::default(), RwLock::default());
-        Ok(Self { inner: Arc::new(Inner { node, keys, reads, limiter, on_storage_error, known_keys }) })
+        let (real_keys, drill_keys) = (Keys::new(keys), Keys::of_drills());
+        let inner = Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
+        Ok(Self { inner: Arc::new(inner), drill: None })
+    }
+
+    /// Returns the handler of a drill's ledger, or of the real one.
+    #[must_use]
+    pub(super) fn of_ledger(&self, drill: Option<DrillId>) -> Self {
+        Self { inner: self.inner.clone(), drill }
+    }
+
+    pub(super) const fn drill(&self) -> Option<DrillId> {
+        self.drill
+    }
+
+    fn key_state(&self) -> &Keys {
+        if self.drill.is_some() { &self.inner.drill_keys } else { &self.inner.real_keys }
     }
 
     pub(super) fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
@@ -94,12 +109,12 @@ impl<N: LedgerNode> Handler<N> {
     /// Returns the key check of this node's first serial key.
     #[must_use]
     pub fn key_check(&self) -> KeyCheck {
-        self.inner.keys.first().key_check()
+        self.keys().first().key_check()
     }
 
     #[must_use]
     pub(super) fn keys(&self) -> &KeyRing {
-        &self.inner.keys
+        &self.key_state().held
     }
 
     /// Proposes commands and waits for the ledger's replies.
@@ -115,6 +130,7 @@ impl<N: LedgerNode> Handler<N> {
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, Failure> {
+        let commands: Vec<_> = commands.into_iter().map(|command| command.in_drill(self.drill)).collect();
         let class = PriorityClass::of(&commands);
         if class.is_shed_with_reads()
             && let Some(others) = self.shed_above_orders()
@@ -309,8 +325,10 @@ impl<N: LedgerNode> Handler<N> {
         })?;
         let index = read.index;
         let view = read.view;
+        let unsupported = || Failure::new(Reason::LevelTooLow, "this node has no drill ledgers");
+        let drill = self.drill.map(|drill| N::view_of_drill(&view, drill).ok_or_else(unsupported)).transpose()?;
         // The view holds a store snapshot, so it is dropped on the read thread too.
-        let both = move || Ok((view.totals()?.ledger_time, look_up(&view)?));
+        let both = move || Ok((view.totals()?.ledger_time, look_up(drill.as_ref().unwrap_or(&view))?));
         let (ledger_time, found) = self.look_up(deadline, both).await?;
         Ok((v1::ReadMark { read_index: index, ledger_time_ms: wire::ms(ledger_time.0) }, found))
     }

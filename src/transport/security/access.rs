@@ -24,9 +24,10 @@ use super::revocable::{Grant, Revocable};
 use super::rights::Rights;
 use super::table::{self, Allowed};
 use super::tls::{Tls, TlsMode};
-use crate::domain::{Caller, Credential, Role};
+use crate::domain::{Caller, Credential, DrillId, Role};
 use crate::storage::RocksLedger;
 use crate::storage::access::AccessState;
+use crate::transport::drill_ledger::{self, METADATA_KEY as DRILL_KEY};
 use crate::transport::errors::{Failure, Reason};
 
 /// The access policy of a node. The default checks nothing.
@@ -62,12 +63,16 @@ impl Access {
         Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, ledger, is_behind: Box::new(is_behind), denials })))
     }
 
-    /// Checks a call, and attaches its caller's [`Rights`]. The result ends its response if the
+    /// Checks a call, and attaches its caller's [`Rights`] and its drill. The result ends its response if the
     /// credentials are revoked.
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
     pub(crate) fn authorize<B>(&self, request: &mut Request<B>, remote: &Remote) -> Result<Revocable, Failure> {
+        let drill = drill_of(request)?;
+        if let Some(drill) = drill {
+            request.extensions_mut().insert(drill);
+        }
         let Some(policy) = &self.0 else { return Ok(Revocable::NEVER) };
         let (ledger, path) = (&policy.ledger, request.uri().path());
         // Asked before the keys are read, so that those are at least as new.
@@ -86,7 +91,15 @@ impl Access {
         }
         let checked = checked.map_err(|(denial, message)| policy.denials.deny(denial, remote.address, message))?;
         let Some((caller, grant)) = checked else { return Ok(Revocable::NEVER) };
-        request.extensions_mut().insert(Rights::new(caller, remote.address, ledger.clone(), policy.denials.clone()));
+        if caller.role != Role::Admin && (caller.role == Role::Drill) != drill.is_some() {
+            let must = if drill.is_some() { "may not send" } else { "must send" };
+            return Err(policy.denials.deny(
+                Denial::NotPermitted,
+                remote.address,
+                format!("{caller} {must} the metadata {DRILL_KEY}"),
+            ));
+        }
+        request.extensions_mut().insert(Rights::new(caller, drill, remote.address, ledger.clone(), policy.denials.clone()));
         Ok(Revocable::new(grant, ledger))
     }
 }
@@ -159,6 +172,20 @@ impl Policy {
     }
 }
 
+/// Returns the drill that a call names, if its method is one of a drill's. Health checks and
+/// reflection belong to no ledger.
+fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
+    let Some(value) = request.headers().get(DRILL_KEY) else { return Ok(None) };
+    match table::row(request.uri().path()) {
+        Some((_, Allowed::Anyone)) => Ok(None),
+        Some((_, allowed)) if allowed.includes(Role::Drill) => {
+            let drill = value.to_str().ok().and_then(DrillId::parse);
+            drill.map(Some).ok_or_else(|| Failure::invalid(DRILL_KEY, "must be a decimal number above 0"))
+        }
+        _ => Err(Failure::new(Reason::NotPermitted, "a drill may not call this method")),
+    }
+}
+
 /// Returns the API key of a call. A token of another system, such as a proxy's, is ignored.
 fn bearer_key(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
@@ -167,7 +194,12 @@ fn bearer_key(headers: &HeaderMap) -> Option<&str> {
 
 /// The services of a port, behind its access check.
 #[derive(Clone)]
-pub(crate) struct Guarded(pub(crate) Access, pub(crate) Routes);
+pub(crate) struct Guarded {
+    pub(crate) access: Access,
+    pub(crate) real: Routes,
+    /// The services for the calls of a drill.
+    pub(crate) drills: Routes,
+}
 
 impl Service<Request<Body>> for Guarded {
     type Response = Response<Body>;
@@ -180,8 +212,11 @@ impl Service<Request<Body>> for Guarded {
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let remote = request.extensions_mut().remove::<Remote>().unwrap_or_default();
-        match self.0.authorize(&mut request, &remote) {
-            Ok(revocable) => self.1.call(request).map_ok(|response| revocable.watch(response)).boxed(),
+        match self.access.authorize(&mut request, &remote) {
+            Ok(revocable) => {
+                let routes = if drill_ledger::of(&request).is_some() { &mut self.drills } else { &mut self.real };
+                routes.call(request).map_ok(|response| revocable.watch(response)).boxed()
+            }
             Err(failure) => ready(Ok(failure.status().into_http())).boxed(),
         }
     }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::denials::{Denial, Denials};
-use crate::domain::{AccountId, Caller, Command, FeatureLevel, Role};
+use crate::domain::{AccountId, Caller, Command, DrillId, FeatureLevel, Role};
 use crate::storage::RocksLedger;
 use crate::transport::errors::Failure;
 
@@ -15,6 +15,7 @@ pub struct Rights(Option<Identified>);
 #[derive(Clone)]
 struct Identified {
     caller: Caller,
+    drill: Option<DrillId>,
     from: Option<IpAddr>,
     /// Has the cluster's level, which may rise while a stream is open.
     ledger: RocksLedger,
@@ -22,8 +23,14 @@ struct Identified {
 }
 
 impl Rights {
-    pub(super) fn new(caller: Caller, from: Option<IpAddr>, ledger: RocksLedger, denials: Arc<Denials>) -> Self {
-        Self(Some(Identified { caller, from, ledger, denials }))
+    pub(super) fn new(
+        caller: Caller,
+        drill: Option<DrillId>,
+        from: Option<IpAddr>,
+        ledger: RocksLedger,
+        denials: Arc<Denials>,
+    ) -> Self {
+        Self(Some(Identified { caller, drill, from, ledger, denials }))
     }
 
     /// Returns the rights that [`super::Access`] attached to a request.
@@ -48,8 +55,9 @@ impl Rights {
     /// # Errors
     /// `NOT_PERMITTED`.
     pub(crate) fn attribute(&self, command: Command) -> Result<Command, Failure> {
-        let Some(Identified { caller, from, ledger, denials }) = &self.0 else { return Ok(command) };
-        if !caller.may_give(&command) {
+        let Some(Identified { caller, drill, from, ledger, denials }) = &self.0 else { return Ok(command) };
+        // The handler directs the command to its drill, and the ledger checks the caller again.
+        if drill.is_none() && !caller.may_give(&command) {
             let what = match (caller.role, &command, caller.accounts()) {
                 (Role::Portal, Command::PlaceOrder { .. }, Some(prefix)) => {
                     format!("order only for accounts that start with {prefix}")

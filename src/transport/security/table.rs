@@ -1,7 +1,7 @@
 //! Table of who may call which gRPC method. A method that is not listed is denied to everyone.
 
 use self::Allowed::{Anyone, Nodes, Roles};
-use crate::domain::Role::{self, Auditor, Clerk, Gateway, Operator, Portal, Verifier};
+use crate::domain::Role::{self, Auditor, Clerk, Drill, Gateway, Operator, Portal, Verifier};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {
@@ -27,24 +27,24 @@ impl Allowed {
 const ADMIN: Allowed = Roles(&[]);
 const OPERATOR: Allowed = Roles(&[Operator]);
 const AUDITOR: Allowed = Roles(&[Auditor]);
-const BOOKKEEPERS: Allowed = Roles(&[Clerk, Auditor]);
+const BOOKKEEPERS: Allowed = Roles(&[Clerk, Auditor, Drill]);
 const OBSERVERS: Allowed = Roles(&[Auditor, Operator]);
 /// Each command of a batch is checked on its own.
-const WRITERS: Allowed = Roles(&[Portal, Gateway, Clerk]);
+const WRITERS: Allowed = Roles(&[Portal, Gateway, Clerk, Drill]);
 
 /// Each service, with its methods.
 pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
     (
         "stampede.v1.IssuanceService",
         &[
-            ("PlaceOrder", Roles(&[Portal])),
-            ("RecordPayment", Roles(&[Gateway, Clerk])),
-            ("CancelOrder", Roles(&[Portal, Clerk])),
-            ("VoidOrder", Roles(&[Portal, Clerk])),
-            ("StampDocument", Roles(&[Portal])),
-            ("GetOrder", Roles(&[Portal, Clerk, Auditor])),
-            ("GetPayment", Roles(&[Portal, Gateway, Clerk, Auditor])),
-            ("VerifySerial", Roles(&[Portal, Verifier, Clerk, Auditor])),
+            ("PlaceOrder", Roles(&[Portal, Drill])),
+            ("RecordPayment", Roles(&[Gateway, Clerk, Drill])),
+            ("CancelOrder", Roles(&[Portal, Clerk, Drill])),
+            ("VoidOrder", Roles(&[Portal, Clerk, Drill])),
+            ("StampDocument", Roles(&[Portal, Drill])),
+            ("GetOrder", Roles(&[Portal, Clerk, Auditor, Drill])),
+            ("GetPayment", Roles(&[Portal, Gateway, Clerk, Auditor, Drill])),
+            ("VerifySerial", Roles(&[Portal, Verifier, Clerk, Auditor, Drill])),
             ("SubmitBatch", WRITERS),
             ("SubmitStream", WRITERS),
         ],
@@ -70,25 +70,25 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
         "stampede.admin.v1.AdminService",
         &[
             ("Init", OPERATOR),
-            ("GetStatus", Roles(&[Clerk, Auditor, Operator])),
+            ("GetStatus", Roles(&[Clerk, Auditor, Operator, Drill])),
             ("TransferLeader", OPERATOR),
             ("SetDrained", OPERATOR),
             ("TriggerSnapshot", OPERATOR),
-            ("OpenSeries", OPERATOR),
-            ("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator])),
-            ("SetPolicy", ADMIN),
-            ("GetPolicy", Roles(&[Portal, Clerk, Auditor, Operator])),
+            ("OpenSeries", Roles(&[Operator, Drill])),
+            ("ListSeries", Roles(&[Portal, Clerk, Auditor, Operator, Drill])),
+            ("SetPolicy", Roles(&[Drill])),
+            ("GetPolicy", Roles(&[Portal, Clerk, Auditor, Operator, Drill])),
             ("GetSerialKeys", OBSERVERS),
             ("RotateSerialKey", ADMIN),
-            ("SettleRefund", Roles(&[Clerk])),
+            ("SettleRefund", Roles(&[Clerk, Drill])),
             ("ListRefundsDue", BOOKKEEPERS),
             ("ListOrders", BOOKKEEPERS),
             ("ListPayments", BOOKKEEPERS),
-            ("ScanLedger", AUDITOR),
-            ("ExportLog", AUDITOR),
+            ("ScanLedger", Roles(&[Auditor, Drill])),
+            ("ExportLog", Roles(&[Auditor, Drill])),
             ("ExportAudit", AUDITOR),
-            ("WatchLedger", AUDITOR),
-            ("ListDigests", OBSERVERS),
+            ("WatchLedger", Roles(&[Auditor, Drill])),
+            ("ListDigests", Roles(&[Auditor, Operator, Drill])),
         ],
     ),
     (
@@ -107,9 +107,9 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
     (
         "stampede.admin.v1.PaymentService",
         &[
-            ("ReversePayment", Roles(&[Gateway, Clerk])),
-            ("CorrectEntry", Roles(&[Clerk])),
-            ("VoidForSellerFault", Roles(&[Clerk])),
+            ("ReversePayment", Roles(&[Gateway, Clerk, Drill])),
+            ("CorrectEntry", Roles(&[Clerk, Drill])),
+            ("VoidForSellerFault", Roles(&[Clerk, Drill])),
         ],
     ),
     (
@@ -118,8 +118,14 @@ pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
     ),
     (
         "stampede.admin.v1.SupportService",
-        &[("GetLogLevel", OPERATOR), ("SetLogLevel", OPERATOR), ("GetMetrics", OBSERVERS), ("CollectDebugFiles", OPERATOR)],
+        &[
+            ("GetLogLevel", OPERATOR),
+            ("SetLogLevel", OPERATOR),
+            ("GetMetrics", Roles(&[Auditor, Operator, Drill])),
+            ("CollectDebugFiles", OPERATOR),
+        ],
     ),
+    ("stampede.admin.v1.DrillLedgerService", &[("GetWebhookSecret", Roles(&[Drill]))]),
     ("stampede.admin.v1.BackupService", &[("ReadBackup", OBSERVERS)]),
     ("stampede.drill.v1.DrillService", &[("SetClock", ADMIN), ("ArmCrashPoint", ADMIN)]),
     ("grpc.health.v1.Health", &[("Check", Anyone), ("Watch", Anyone)]),

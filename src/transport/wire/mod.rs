@@ -299,6 +299,10 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
             restored_at_ms: ms(*at_ms),
         }),
+        Command::Drill(drill) => {
+            let command = Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
+            Logged::Drill(Box::new(admin::DrillCommand { drill_id: drill.0.get(), command }))
+        }
         Command::Attributed(attributed) => logged_command(&attributed.1),
         Command::SkipSerials { series, floor } => {
             Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })

@@ -14,7 +14,7 @@ use crate::consensus::proposer::Proposer;
 use crate::consensus::proposer::request::Origin;
 use crate::consensus::proposer::target::Target;
 use crate::consensus::types::TypeConfig;
-use crate::domain::{Command, LedgerTime, Outcome};
+use crate::domain::{Command, DrillId, LedgerTime, Outcome};
 use crate::limits;
 use crate::storage::LedgerStore;
 
@@ -27,20 +27,24 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
 ) {
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
-        while proposer.leads() && is_due(&ledger, time.now()).await {
-            let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX };
-            // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
-            match proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await {
-                // The limit was reached, so more orders may be due.
-                Ok(submitted) if expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX => {}
-                Ok(_) => break,
-                Err(error) => {
-                    tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry");
-                    break;
-                }
-            }
+        while proposer.leads() && is_due(&ledger, time.now()).await && expire(&proposer, None).await {}
+        // A read error stops the ledger, and the next apply reports it.
+        let drills =
+            if proposer.leads() { ledger.drills_with_expired(time.now()).await.unwrap_or_default() } else { Vec::new() };
+        for drill in drills {
+            while expire(&proposer, Some(drill)).await {}
         }
     }
+}
+
+/// Returns whether the limit was reached, so that more orders may be due.
+async fn expire<RT: AsyncRuntime, T: Target<RT>>(proposer: &Arc<Proposer<RT, T>>, drill: Option<DrillId>) -> bool {
+    let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX }.in_drill(drill);
+    // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
+    let submitted = proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await;
+    submitted
+        .inspect_err(|error| tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry"))
+        .is_ok_and(|submitted| expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX)
 }
 
 async fn is_due<S: LedgerStore>(ledger: &S, now: LedgerTime) -> bool {

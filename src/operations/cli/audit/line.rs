@@ -128,6 +128,9 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
 fn command_fields(command: &Command) -> Map<String, Value> {
     let mut fields = object(match command {
         Command::Attributed(attributed) => command_fields(&attributed.1).into(),
+        Command::Drill(drill) => {
+            command_fields(&drill.1).into_iter().chain([("drill".to_owned(), json!(drill.0.to_string()))]).collect()
+        }
         Command::OpenSeries(terms) => json!({
             "command": "OPEN_SERIES",
             "series": terms.code().as_str(),

@@ -128,6 +128,7 @@ async fn get(global: &Global, code: String) -> Result<(), Failure> {
         SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided => None,
         SerialStatus::Unknown => Some(("the code is genuine, but its stamp is not issued", CHECK_THE_CODE)),
         SerialStatus::Gap => Some(IN_GAP),
+        SerialStatus::Test => Some(TEST_STAMP),
         SerialStatus::Forged | SerialStatus::Unspecified => Some((NEVER_ISSUED, CHECK_THE_CODE)),
     };
     if let Some((message, next)) = missing {
@@ -144,6 +145,7 @@ const IN_GAP: (&str, &str) = (
     "the code is genuine, but its record was lost when the cluster was restored",
     "compare the buyer's receipt with the gateway's statement; this number is never issued again",
 );
+const TEST_STAMP: (&str, &str) = ("the code is a test stamp from a drill, and is never valid", "buy a real stamp");
 const CHECK_THE_CODE: &str = "check the code character by character";
 
 async fn look_up(global: &Global, code: &str, document: Option<Sha256Digest>) -> Result<VerifySerialResponse, Failure> {
@@ -188,6 +190,7 @@ async fn verify(global: &Global, code: String, document: Option<Sha256Digest>) -
         }
         (SerialStatus::Unknown, _) => ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE),
         (SerialStatus::Gap, _) => IN_GAP,
+        (SerialStatus::Test, _) => TEST_STAMP,
         _ => (NEVER_ISSUED, CHECK_THE_CODE),
     };
     Err(Failure::new(Code::VerificationFailed, message, next))

@@ -12,7 +12,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rocksdb::DB;
 
-use super::super::view::{self, ReadSource as _};
+use super::super::source::{ReadSource as _, Records};
+use super::super::view;
 use super::super::worker::Job;
 use super::super::{RocksLedger, generation, history, scan};
 use super::{hash_file, validate_manifest};
@@ -144,11 +145,11 @@ impl OfflineLedger {
     /// A record could not be read.
     pub fn summary(&self) -> Result<LedgerSummary, StorageError> {
         let meta = self.0.find(&keys::META)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
-        let totals = view::totals(&self.0)?;
+        let totals = view::totals(&Records::real(&self.0))?;
         Ok(LedgerSummary {
             meta: decode_meta(&meta)?,
             ledger_time: totals.ledger_time,
-            key_checks: serial_keys::of_records(&totals, view::all_series(&self.0)?.first()),
+            key_checks: serial_keys::of_records(&totals, view::all_series(&Records::real(&self.0))?.first()),
         })
     }
 

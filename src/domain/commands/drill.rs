@@ -1,0 +1,20 @@
+//! `Drill`: decides a command against a drill's ledger, by the same rules as any other.
+
+use super::{Step, apply_at_level};
+use crate::domain::command::Command;
+use crate::domain::decision::{Change, Decision};
+use crate::domain::drill::DrillId;
+use crate::domain::ledger::LedgerView;
+use crate::domain::totals::Totals;
+
+pub(super) fn decide<V: LedgerView>(view: &V, step: Step, drill: DrillId, command: &Command) -> Result<Decision, V::Error> {
+    let ledger = view.drill(drill)?;
+    let Decision { reply, mut changes } = apply_at_level(&ledger, step.level, step.place, step.now, command)?;
+    // Its own clock must not be behind any of its records.
+    if let Some(Change::Totals(totals)) = changes.iter_mut().find(|change| matches!(change, Change::Totals(_))) {
+        totals.ledger_time = step.now;
+    } else if !changes.is_empty() {
+        changes.push(Change::Totals(Totals { ledger_time: step.now, ..ledger.totals()? }));
+    }
+    Ok(Decision { reply, changes: changes.into_iter().map(|change| change.in_drill(drill)).collect() })
+}

@@ -1,0 +1,102 @@
+//! The records of one kind in an overlay, with their values before the latest edits.
+
+use std::collections::BTreeMap;
+
+use super::Edit;
+use crate::domain::decision::Change;
+
+/// The records of one kind that were looked at.
+#[derive(Debug)]
+pub(super) struct Table<K, R> {
+    places: BTreeMap<K, usize>,
+    /// The keys are small and move about as the tree grows; the records stay where they are.
+    slots: Vec<Slot<R>>,
+    /// Since edits were last taken.
+    pub(super) edited: Vec<(K, usize)>,
+}
+
+#[derive(Debug)]
+struct Slot<R> {
+    now: Option<R>,
+    /// If it was edited since edits were last taken: what it was then.
+    before: Option<Option<R>>,
+    /// Not what the base has.
+    differs: bool,
+}
+
+impl<K, R> Default for Table<K, R> {
+    fn default() -> Self {
+        Self { places: BTreeMap::new(), slots: Vec::new(), edited: Vec::new() }
+    }
+}
+
+impl<K: Ord + Clone, R: Clone> Table<K, R> {
+    fn place<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<usize, E> {
+        if let Some(place) = self.places.get(key) {
+            return Ok(*place);
+        }
+        let slot = Slot { now: read(key)?, before: None, differs: false };
+        self.slots.push(slot);
+        let place = self.slots.len() - 1;
+        self.places.insert(key.clone(), place);
+        Ok(place)
+    }
+
+    pub(super) fn get<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<Option<R>, E> {
+        let place = self.place(key, read)?;
+        Ok(self.slots[place].now.clone())
+    }
+
+    pub(super) fn put<E>(&mut self, key: K, record: R, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
+        self.set(key, Some(record), read)
+    }
+
+    pub(super) fn set<E>(&mut self, key: K, record: Option<R>, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
+        let place = self.place(&key, read)?;
+        let slot = &mut self.slots[place];
+        let replaced = std::mem::replace(&mut slot.now, record);
+        if slot.before.is_none() {
+            slot.before = Some(replaced);
+            self.edited.push((key, place));
+        }
+        slot.differs = true;
+        Ok(())
+    }
+
+    /// By key, for a table whose records are never removed.
+    pub(super) fn take_edits(&mut self, edits: &mut Vec<Edit>, change: impl Fn(R) -> Change) {
+        self.take_edits_and_removals(edits, change, |_| unreachable!("only payments and refunds are removed"));
+    }
+
+    /// By key. A record that was added and removed again is no edit.
+    pub(super) fn take_edits_and_removals(
+        &mut self,
+        edits: &mut Vec<Edit>,
+        change: impl Fn(R) -> Change,
+        removal: impl Fn(K) -> Change,
+    ) {
+        self.edited.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+        for (key, place) in self.edited.drain(..) {
+            let slot = &mut self.slots[place];
+            let before = slot.before.take().expect("what was edited has a value before");
+            if before.is_some() || slot.now.is_some() {
+                edits.push(Edit { before: before.map(&change), after: slot.now.clone().map_or_else(|| removal(key), &change) });
+            }
+        }
+    }
+
+    /// The number of records that were looked at.
+    pub(super) fn len(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// The record is not as the base has it.
+    pub(super) fn differs(&self, key: &K) -> bool {
+        self.places.get(key).is_some_and(|place| self.slots[*place].differs)
+    }
+
+    /// Records that are not as the base has them, in no order that means anything.
+    pub(super) fn differing(&self) -> impl Iterator<Item = &R> {
+        self.slots.iter().filter(|slot| slot.differs).filter_map(|slot| slot.now.as_ref())
+    }
+}
