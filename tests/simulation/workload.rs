@@ -230,7 +230,10 @@ impl Workload {
             self.change_policy().await;
         }
         let reply = self.call_with_retries(Command::VoidOrder { order }).await;
-        if let Some(Reply { outcome: Outcome::OrderVoided { refund }, .. }) = reply {
+        // Nothing is due if a reversal came first, and the API refuses to settle an amount of 0.
+        if let Some(Reply { outcome: Outcome::OrderVoided { refund }, .. }) = reply
+            && refund > Rupiah::ZERO
+        {
             self.settle_refund(payment_of(order, "p"), refund.as_idr()).await;
         }
     }
