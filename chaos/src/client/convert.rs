@@ -38,6 +38,7 @@ pub(super) fn record_payment(request: &Request) -> v1::RecordPaymentRequest {
         payment_id: payment.payment_id.to_string(),
         order_id: order_text(*order),
         amount_idr: *amount_idr,
+        ..Default::default()
     }
 }
 

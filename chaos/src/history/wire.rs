@@ -105,7 +105,7 @@ pub fn payment(wire: &v1::Payment) -> Option<PaymentSeen> {
 
 fn refund_reason(wire: i32) -> Option<RefundReason> {
     match v1::RefundReason::try_from(wire).ok()? {
-        v1::RefundReason::Unspecified => None,
+        v1::RefundReason::Unspecified | v1::RefundReason::SellerFault => None,
         v1::RefundReason::OrderUnknown => Some(RefundReason::OrderUnknown),
         v1::RefundReason::OrderCancelled => Some(RefundReason::OrderCancelled),
         v1::RefundReason::OrderVoided => Some(RefundReason::OrderVoided),

@@ -40,6 +40,7 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 // The protocol counts from 1.
                 outcome: *outcome as i32 + 1,
                 serials,
+                fee_idr: 0,
             })
         }
         (Request::CancelOrder { order }, _) => Event::OrderCancelled(ended(*order)),

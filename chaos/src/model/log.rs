@@ -244,6 +244,7 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::OpenSeries(open) => wire::open_series(&open)?,
         // No drill rotates the serial key.
         Command::RotateSerialKey(_) => return None,
+        Command::ReversePayment(_) | Command::CorrectEntry(_) | Command::VoidForSellerFault(_) => return None,
         Command::PlaceOrder(place) => Request::PlaceOrder {
             order: order_id(&place.order_id)?,
             account: place.account_id.into(),

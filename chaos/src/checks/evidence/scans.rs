@@ -206,6 +206,7 @@ impl Scanned {
             Item::Header(_) => return Err(unreadable("second header", "")),
             Item::Series(series) => return Err(unreadable("series", &series.series_code)),
             Item::Policy(_) => return Err(unreadable("policy", "")),
+            Item::Correction(_) => return Err(unreadable("correction", "")),
             Item::Order(order) => Self::Order(wire::order(&order).ok_or_else(|| unreadable("order", &order.order_id))?),
             Item::Payment(payment) => {
                 Self::Payment(wire::payment(&payment).ok_or_else(|| unreadable("payment of order", &payment.order_id))?)
