@@ -254,7 +254,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let Some(reply) = refused.or(submitted.replies.last()) else { return unexpected_reply() };
         match &reply.outcome {
             domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, reply, submitted.term),
-            domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply),
+            domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply, submitted.term),
             domain::Outcome::Refused(refusal) => {
                 let receipt = wire::receipt(reply.place, reply.replayed, submitted.term);
                 WebhookResponse::from_failure(Outcome::Conflict, Failure::refused(*refusal, Some(receipt)))

@@ -50,13 +50,13 @@ impl WebhookResponse {
     }
 
     /// Builds the response for a reversal that is in the ledger.
-    pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply) -> Self {
+    pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply, term: u64) -> Self {
         let ReversedPayment { payment, order, reversal } = reversed;
         let [amount, refund_part, loss] = [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
         let told = json!({
             "kind": reversal.kind.name(), "amount_idr": amount, "refund_part_idr": refund_part,
             "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
-            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed,
+            "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
         let (kind, stamps) = (reversal.kind.name(), reversal.stamps_voided);
         let what =
